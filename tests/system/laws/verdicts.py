@@ -174,13 +174,11 @@ class SameRows(Law):
         return BROKEN, "the rows differ"
 
 
-class SameUnlessTold(SameRows):
-    """A notice about PostgreSQL, which only a CREATE on its port gives, also excuses other rows."""
+class SameIfSaved(SameRows):
+    """The subject has saved the query as a view."""
 
     def judge(self, subject, reference, names_collide=False):
         verdict, reason = super().judge(subject, reference, names_collide)
-        if reason == "the rows differ" and "postgres_difference" in subject.codes("notice"):
-            return EXCUSED, "a notice at CREATE"
         # Some doubts about names refuse a definition, and only warn a query.
         if subject.status == 400 and reference.codes("doubt") & ABOUT_NAMES:
             return EXCUSED, "a doubtful name"
@@ -193,7 +191,7 @@ def by_digits(cell):
     return by_value(float(cell) if is_number else cell)
 
 
-SAVED = SameUnlessTold("a view means what its SELECT means", by_digits)
+SAVED = SameIfSaved("a view means what its SELECT means", by_digits)
 COPIED = Law("a copy is its plain view", by_meaning)
 WRAPPED = SameRows("a plain view changes nothing", by_value)
 PARAMETERS = SameAnswer("a parameter is its literal", exactly)

@@ -29,7 +29,6 @@ def test_postgres_changes_delete_removes_what_select_shows() -> None:
         assert session.execute("DELETE FROM s WHERE n = ANY(%s)", [[6, 60]]).rowcount == 1
         notices.clear()
         assert session.execute("DELETE FROM s WHERE name GLOB 'd*' AND n = %s", [7]).rowcount == 1
-        assert "Weirhouse's meaning" in notices[0], notices
         for wrong, want in ("n IN (SELECT n FROM nothing)", "42P01"), ("n = = 1", "42601"), ("n < ''", "22P02"):
             assert want in failure(session, "DELETE FROM s WHERE " + wrong), wrong
         assert numbers(server) == [2, 3, 4]

@@ -1,10 +1,12 @@
-"""A plain view from the PostgreSQL port means what its SELECT means there."""
+"""A definition from the PostgreSQL port means what its SELECT means there."""
+import datetime
 from typing import Any
 
 import pytest
 
 from support.applying import apply, matches_its_definitions
 from support.databases import Postgres
+from support.harness import wait_for
 from support.postgres import PostgresServer, connect, driver, failure, rows, state
 from support.postgres_notices import notices_of
 
@@ -90,134 +92,178 @@ def test_postgres_views_have_the_types_of_their_results() -> None:
                                 for one in ("TABLE v", query))
         assert through_view == direct
         assert "is JSON" in notices_of(session, "CREATE VIEW parts AS SELECT string_to_array('a,b', ',') AS p")
-        assert "UTC to every reader" in notices_of(session, "CREATE VIEW z AS SELECT to_char(at, 'HH24 TZ') FROM s")
-        assert "UTC to every reader" in notices_of(session, "CREATE VIEW y AS SELECT to_char(at, 'HH24 tz') FROM s")
-        assert "zone of each reader" in notices_of(session, "CREATE VIEW x AS SELECT datetime(at) FROM s")
+        assert "cast the time to text" in failure(session, "CREATE VIEW z AS SELECT to_char(at, 'HH24 TZ') FROM s")
         assert rows(session, "SELECT unnest(p) FROM parts") == [("a",), ("b",)]
 
 
-def test_postgres_views_name_each_function_that_differs_for_a_reader_in_another_zone() -> None:
+def test_postgres_views_give_each_function_its_value_for_a_reader_in_another_zone() -> None:
     with PostgresServer() as server, connect(server.postgres) as session:
         fill(session)
         session.execute("SET TimeZone = 'America/New_York'")
         calls = [f"{name}({arguments})" for name, in server.sql("SELECT DISTINCT name FROM sys.functions")
-                 for arguments in ("at", "at, '1d'", "'%H', at", "'day', at, at + interval '3 hours'")]
-        differing = set()
+                 for arguments in ("", "at", "at::timestamp", "at, '1d'", "'%H', at", "'day', at, at + interval '3 hours'")]
+        differing, compared = [], set()
         for call in calls:
             query = f"SELECT {call}::text AS result FROM s WHERE id = 1"
-            if state(session, query) is None:
-                notices = notices_of(session, f"CREATE OR REPLACE VIEW v AS {query}")
-                if rows(session, "TABLE v") != rows(session, query):
-                    assert notices, call
-                    differing.add(call.partition("(")[0])
-        assert {"bucket", "datetime", "strftime"} <= differing
+            if not call.startswith(("now(", "random")) and state(session, query) is None:
+                session.execute(f"CREATE OR REPLACE VIEW v AS {query}")
+                compared.add(call.partition("(")[0])
+                differing += [call] * (rows(session, "TABLE v") != rows(session, query))
+        assert differing == [] and {"bucket", "datetime", "strftime", "today", "unixepoch"} <= compared
 
 
-def test_postgres_views_with_a_local_time_say_how_to_read_it_in_another_zone() -> None:
+def test_postgres_views_keep_a_time_without_a_zone() -> None:
+    query = "SELECT id, date_trunc('day', at AT TIME ZONE 'America/New_York') AS day FROM s WHERE id = 1"
+    day = datetime.datetime.fromisoformat("2024-03-08")
     with PostgresServer() as server, connect(server.postgres) as session:
         fill(session)
-        session.execute("SET TimeZone = 'America/New_York'")
-        for statement in ("CREATE VIEW v AS SELECT at AT TIME ZONE 'Asia/Tokyo' AS local FROM s WHERE id = 1",
-                          "SELECT extract(hour FROM local) FROM v"):
-            assert "AT TIME ZONE 'UTC'" in notices_of(session, statement), statement
-        advised = "SELECT extract(hour FROM local AT TIME ZONE 'UTC') FROM v"
-        assert rows(session, advised) == [(12,)] and notices_of(session, advised) == ""
+        session.execute(f"""SET TimeZone = 'America/New_York'; CREATE VIEW plain AS {query};
+            CREATE VIEW stacked AS SELECT * FROM plain; CREATE STREAM derived AS {query};
+            CREATE MATERIALIZED VIEW grouped AS {query} GROUP BY 1, 2; CREATE VIEW over_flow AS TABLE grouped;
+            CREATE MATERIALIZED VIEW refreshed AS {query} REFRESH EVERY 1h;
+            CREATE TABLE t (id int PRIMARY KEY, day timestamp); INSERT INTO t {query};
+            CREATE TABLE keyless (id int, day timestamp(6) without time zone DEFAULT NULL)""")
+        session.execute("INSERT INTO keyless VALUES (1, %s)", [day])
+        with session.cursor().copy("COPY t FROM STDIN") as copy:
+            copy.write("2\t2024-03-08 00:00:00\n")
+        session.execute("INSERT INTO t VALUES (3, '2024-03-08'); UPDATE t SET day = day + interval '0 hours'")
+        for zone in "America/New_York", "Asia/Tokyo":
+            session.execute(f"SET TimeZone = '{zone}'")
+            for name in "plain", "stacked", "derived", "grouped", "over_flow", "refreshed", "t", "keyless":
+                assert {row[1] for row in rows(session, f"TABLE {name}")} == {day}, (zone, name)
+            twice = "SELECT DISTINCT day AT TIME ZONE 'UTC' AT TIME ZONE 'America/New_York' FROM t"
+            session.execute(f"CREATE OR REPLACE VIEW twice AS {twice}")
+            assert rows(session, twice) == rows(session, "TABLE twice") == [(day - datetime.timedelta(hours=5),)]
+        session.execute("ALTER MATERIALIZED VIEW grouped RENAME COLUMN day TO night")
+        server.kill()
+        server.start()
+        local = server.sql("SELECT DISTINCT \"table\" FROM sys.columns WHERE type LIKE 'TIMESTAMP% LOCAL'")
+        assert {"derived", "grouped", "keyless", "plain", "refreshed", "t"} <= {name for name, in local}
 
 
-def test_postgres_views_that_are_stored_as_typed_stay_so_until_a_drop() -> None:
-    create = "CREATE OR REPLACE VIEW v AS SELECT count(*), sum(ms) / count(*) AS Mean FROM {}s WHERE k LIKE 'a%'"
+def test_postgres_definitions_of_each_kind_have_the_meaning_of_their_select() -> None:
     with PostgresServer() as server, connect(server.postgres) as session:
         fill(session)
-        server.sql(create.format(" " * len("public.")))  # This is what version 0.8 stored from this port.
-        said = notices_of(session, create.format("public."))
-        assert "DROP it and create it again" in said and "ignores letter case" in said, said
-        assert result(session, "TABLE v") == (["count(*)", "Mean"], [(2, 0)])
-        assert server.sql("SELECT revision FROM sys.plain_views") == [["1"]]
-        session.execute("DROP VIEW v")
-        assert notices_of(session, create.format("")) + notices_of(session, create.format("")) == ""
-        assert result(session, "TABLE v") == (["count", "Mean"], [(1, 1)])
-        assert server.sql("SELECT revision FROM sys.plain_views") == [["1"]]
+        session.execute("""SET TimeZone = 'America/New_York';
+            CREATE MATERIALIZED VIEW totals AS SELECT (sum(ms) / count(*) * 100)::int AS share FROM s;
+            CREATE MATERIALIZED VIEW days AS SELECT at::date AS day, count(*) FROM s WHERE k LIKE 'a%' GROUP BY day;
+            CREATE MATERIALIZED VIEW top AS SELECT k FROM s GROUP BY k ORDER BY k DESC LIMIT 1;
+            CREATE STREAM paid AS SELECT id, props ->> 'paid' AS paid FROM s WHERE id < 3 RETAIN 30d;
+            CREATE TABLE latest AS SELECT id, CAST(ms * 2.5 AS int) AS n FROM s
+              PRIMARY KEY (id) DELETE WHEN k NOT LIKE 'a%';
+            CREATE ALERT fruit AS SELECT k FROM s WHERE k LIKE 'a%' EACH (k) EVERY 100ms;
+            CREATE QUERY mean (:ids INTEGER[], :top INTEGER DEFAULT 1) AS
+              SELECT sum(ms) / count(*) AS mean FROM s WHERE id IN (:ids) AND k LIKE '%' LIMIT :top""")
+        session.execute("ALTER MATERIALIZED VIEW days ADD COLUMN part AS CAST(sum(ms) * 2.5 AS int) + count")
+        for name, wanted in (("totals", [[50]]), ("days", [["2024-03-08", 1, 4]]), ("top", [[None]]),
+                             ("paid", [[1, "true"], [2, "false"]]), ("latest", [[1, 3], [3, 0]])):
+            wait_for(lambda name=name, wanted=wanted: server.sql(f"SELECT * FROM {name} ORDER BY 1") == wanted, name)
+        assert b'"rows":[[0.5]]' in server.request("GET", "/v1/queries/mean/rows?ids=1&ids=2")[2]
+        firing = "SELECT object FROM sys.alerts WHERE name = 'fruit' AND state = 'firing'"
+        assert len(wait_for(lambda: server.sql(firing), "the alert")) == 1
 
 
-def test_postgres_views_keep_their_meaning_in_a_plan_unless_it_warns() -> None:
-    view = "CREATE OR REPLACE VIEW v (n) AS SELECT count(*) FROM s WHERE k LIKE 'a%'"
+def test_postgres_definitions_keep_their_meaning_in_a_plan_and_in_their_printed_text() -> None:
+    script = """CREATE VIEW v (n) AS SELECT count(*) FROM s WHERE k LIKE 'a%';
+        CREATE MATERIALIZED VIEW m AS SELECT count(*) AS n FROM s WHERE k LIKE 'a%';
+        CREATE MATERIALIZED VIEW r AS SELECT count(*) AS n FROM s WHERE k LIKE 'a%' REFRESH EVERY 1h;
+        CREATE STREAM d AS SELECT id AS n FROM s WHERE k LIKE 'a%';
+        CREATE ALERT a AS SELECT id FROM s WHERE k LIKE 'a%' EACH (id);
+        CREATE QUERY q AS SELECT id FROM s WHERE k LIKE 'a%';"""
     with PostgresServer() as server, connect(server.postgres) as session:
-        def notes(script: str, *words: str) -> str:
-            code, _, steps = apply(server, script, *words)
-            assert code == 0 or words, steps
-            return " ".join(note for step in steps for note in step["notes"])
+        def actions(text: str) -> set[str]:
+            code, _, steps = apply(server, text)
+            assert code == 0, steps
+            return {step["action"] for step in steps}
         fill(session)
-        session.execute(view)
-        assert "keeps PostgreSQL's meaning" in notes(view.replace("SELECT", "select -- all\n"))
-        printed = next(one for one in matches_its_definitions(server).split(";") if "VIEW" in one)
-        session.execute("DROP VIEW v")
-        assert notices_of(session, printed) == "" and "keeps" in notes(view)
-        assert server.sql("SELECT * FROM v") == [[1]]
-        changed = view + " AND id > 0"
-        assert "gets Weirhouse's" in notes(changed, "--dry-run")
-        session.execute(changed)
-        assert "gets Weirhouse's" not in notes(changed)
-        assert server.sql("SELECT * FROM v") == [[1]]
-        assert "gets Weirhouse's" in notes(view)
-        assert server.sql("SELECT * FROM v") == [[2]]
+        session.execute("SET TimeZone = 'Asia/Tokyo'; " + script)
+        assert actions(script) == {"unchanged"}
+        printed = matches_its_definitions(server)
+        assert printed.count("GLOB 'a*'") == 6, printed
+        with PostgresServer() as other, connect(other.postgres) as second:
+            second.execute(printed)
+            assert matches_its_definitions(other) == printed
+        assert "unchanged" not in actions(script.replace("'a%'", "'A%'"))
+        assert matches_its_definitions(server) == printed.replace("'a*'", "'A*'")
 
 
-def test_postgres_views_say_why_they_are_not_translated() -> None:
+def test_postgres_definitions_that_cannot_be_translated_are_refused() -> None:
     with PostgresServer() as server, connect(server.postgres) as session:
         fill(session)
         server.post("raw", '{"user": "ann", "n": 1}')
-        long = ", ".join(f"props ->> 'paid' AS c{number}" for number in range(300))
-        for query, why, first in (
-                ("SELECT n FROM raw", 'column "n" does not exist', "1"), ("SELECT user FROM raw", "each reader", "ann"),
-                ("SELECT to_char(at AT TIME ZONE 'UTC' AT TIME ZONE 'Asia/Tokyo', 'HH24') FROM s WHERE id = 1",
-                 "twice", "12"),
-                ("WITH w AS (SELECT at AT TIME ZONE 'UTC' AS utc FROM s WHERE id = 1) "
-                 "SELECT to_char(utc AT TIME ZONE 'Asia/Tokyo', 'HH24') FROM w", "twice", "12"),
-                (f"SELECT {long} FROM s WHERE id = 1", "32 KiB", "1")):
-            said = notices_of(session, f"CREATE OR REPLACE VIEW v AS {query}")
-            assert "stored as Weirhouse's SQL" in said and why in said, said
-            assert str(rows(session, "TABLE v")[0][0]) == first
-        for query, why in (("SELECT current_user", "reader"), ("SELECT current_setting('TimeZone')", "reader"),
-                           ("SELECT age(at) FROM s", "months"), ("SELECT relname FROM pg_class", "table of sys")):
-            assert why in failure(session, f"CREATE VIEW refused AS {query}")
+        for query, why in (
+                ("SELECT n FROM raw", "payload ->> 'n'"), ("SELECT user FROM raw", "each reader"),
+                ("SELECT at AT TIME ZONE 'UTC' AT TIME ZONE 'Asia/Tokyo' AS t FROM s", "leave out the first"),
+                ("SELECT current_setting('TimeZone') FROM s", "reader"), ("SELECT age(at) FROM s", "months"),
+                ("SELECT relname FROM pg_class", "table of sys"), ("SELECT `k` FROM s", "weir sql")):
+            for kind in "VIEW", "MATERIALIZED VIEW", "STREAM", "ALERT", "QUERY":
+                assert why in failure(session, f"CREATE {kind} refused AS {query}"), (kind, query)
+        assert "refused" not in matches_its_definitions(server)
+        session.execute("CREATE STREAM advised AS SELECT payload ->> 'n' AS n FROM raw")
+        wait_for(lambda: rows(session, "TABLE advised") == [("1",)], "the derived event")
 
 
-def test_postgres_views_truncate_a_divided_sum_of_unknown_width() -> None:
+def test_postgres_views_divide_a_sum_by_the_declared_width() -> None:
     with PostgresServer() as server, connect(server.postgres) as session:
-        session.execute("""CREATE TABLE t (id int PRIMARY KEY, n int); CREATE TABLE keyless (n int);
-            INSERT INTO t VALUES (1, 1), (2, 0); INSERT INTO keyless VALUES (1), (0);
-            CREATE VIEW staged AS SELECT n FROM t;
+        session.execute("""CREATE TABLE t (id int PRIMARY KEY, n int, big bigint); CREATE TABLE keyless (n int);
+            INSERT INTO t VALUES (1, 1, 1), (2, 0, 0); INSERT INTO keyless VALUES (1), (0);
+            CREATE VIEW staged AS SELECT * FROM t; CREATE MATERIALIZED VIEW kept AS SELECT id, n, big FROM t;
             CREATE VIEW counted AS SELECT count(nullif(n, 0)) AS n FROM t GROUP BY id""")
-        for relation, cast, in_query, in_view in (
-                ("t", "", 0.5, 0), ("keyless", "", 0.5, 0), ("staged", "", 0.5, 0), ("counted", "", 0.5, 0.5),
-                ("t", "::bigint", 0, 0), ("t", "::numeric", 0.5, 0.5)):
-            query = f"SELECT total{cast} / 2 AS half FROM (SELECT sum(n) AS total FROM {relation}) sums"
-            for statement in query, f"CREATE OR REPLACE VIEW v AS {query}":
-                assert ("sum(x)::numeric" in notices_of(session, statement)) == (in_query != in_view), statement
-            assert (rows(session, query), rows(session, "TABLE v")) == ([(in_query,)], [(in_view,)]), query
+        for relation, column, half in (("t", "n", 0), ("t", "big", 0.5), ("keyless", "n", 0), ("staged", "n", 0),
+                                       ("staged", "big", 0.5), ("kept", "n", 0), ("counted", "n", 0.5)):
+            query = f"SELECT total / 2 AS half FROM (SELECT sum({column}) AS total FROM {relation}) sums"
+            assert notices_of(session, f"CREATE OR REPLACE VIEW v AS {query}") == ""
+            assert rows(session, query) == rows(session, "TABLE v") == [(half,)], query
+        session.execute("CREATE MATERIALIZED VIEW sums AS SELECT sum(n) AS n, sum(big) AS big FROM t")
+        assert rows(session, "SELECT n / 2, big / 2 FROM sums") == [(0, 0.5)]
 
 
-def test_postgres_views_in_our_dialect_get_notices_whose_advice_works() -> None:
+def test_postgres_flows_keep_their_own_clauses() -> None:
     with PostgresServer() as server, connect(server.postgres) as session:
-        fill(session)
-        session.execute("SET weir.strict = on; SET weir.careful = on")
-        for number, item in enumerate(("k::varchar(3)", "props ->> 'paid'")):
-            create = f"CREATE OR REPLACE MATERIALIZED VIEW m{number} AS SELECT {{}} AS x, count(*) n FROM s GROUP BY 1"
-            advice = notices_of(session, create.format(item)).split("For PostgreSQL's result, write ")[1]
-            assert "PostgreSQL's result" not in notices_of(session, create.format(advice))
-            query = f"SELECT {item} AS x, count(*) AS n FROM s GROUP BY 1"
-            assert result(session, f"TABLE m{number}") == result(session, query)
-        advice = notices_of(session, "CREATE QUERY q AS SELECT random() AS r").split("write ")[1]
-        assert 0 <= server.sql(f"SELECT {advice}")[0][0] < 1
+        session.execute("""CREATE STREAM o (id int, sku text, qty int, items jsonb, ts timestamptz, EVENT TIME ts);
+            CREATE TABLE p (sku text PRIMARY KEY, kind text)""")
+        view, count = "MATERIALIZED VIEW", "SELECT window_start, count(*) AS n FROM"
+        for zone in "UTC", "Europe/Berlin":
+            session.execute(f"SET TimeZone = '{zone}'")
+            for number, (kind, query) in enumerate((
+                    (view, f"{count} TUMBLE(o, 1d) ZONE 'Asia/Tokyo' OFFSET 6h GROUP BY 1 LATENESS 1h KEEP 90d"),
+                    (view, f"{count} HOP(o, 10m, 1m) GROUP BY window_start EMIT FINAL HAVING n > 1"),
+                    (view, f"{count} TABLE(TUMBLE(TABLE o, DESCRIPTOR(ts), INTERVAL '1' HOUR)) x GROUP BY x.window_start"),
+                    (view, "SELECT sku, last(qty) AS l, first(qty ORDER BY id) FROM o WINDOW TUMBLING (SIZE 1 HOUR) "
+                           "GROUP BY sku EMIT CHANGES"),
+                    (view, "SELECT window_end, kind, sum(qty) AS qty FROM SESSION(o, 30m) LEFT JOIN p "
+                           "FOR SYSTEM_TIME AS OF PROCTIME() USING (sku) GROUP BY window_end, kind FROM NOW"),
+                    (view, f"SELECT bucket(window_start, '1d') AS day, sum(n) AS n FROM {zone[0]}1 GROUP BY day KEEP 1w"),
+                    (view, "SELECT sku, count(*) FROM o WHERE ts > now() - interval '1 hour' GROUP BY 1 WITH DATA"),
+                    (view, "SELECT sku, count(*) FROM o WHERE ts::date > current_date - 30 GROUP BY 1"),
+                    (view, "SELECT sku, count(*) FROM o WHERE ts > now() - 7d GROUP BY 1"),
+                    (view, "SELECT * FROM (SELECT *, row_number() OVER (PARTITION BY kind ORDER BY sku) AS i FROM p) x "
+                           "WHERE i <= 3"),
+                    (view, "SELECT kind, string_agg(sku, ',' ORDER BY sku), array_agg(sku) FROM p GROUP BY kind"),
+                    (view, "SELECT sku, count(*) FROM o WHERE search('sku:a') GROUP BY 1"),
+                    ("STREAM", "SELECT id, i.value ->> 'sku' AS sku FROM o, jsonb_array_elements(items) i RETAIN 30d"),
+                    ("STREAM", "SELECT o.id, i.key AS line FROM o, json_each(o.items) i RETAIN 7d MAX 10GB"),
+                    ("STREAM", "SELECT a.id FROM o a JOIN o b ON a.id = b.id AND b.ts BETWEEN a.ts - 5s AND a.ts + 1h "
+                               "LATENESS 10m"),
+                    ("STREAM", "SELECT a.id FROM o a JOIN o b WITHIN 1 HOUR ON a.id = b.id"),
+                    ("STREAM", "SELECT id, ts - lag(ts) OVER w AS gap, sum(qty) OVER (w RANGE 1h PRECEDING) AS qty FROM o "
+                               "WINDOW w AS (PARTITION BY sku ORDER BY ts) LATENESS 10s"),
+                    ("STREAM", "SELECT * FROM o WHERE qty > 1 UNION ALL SELECT * FROM o WHERE qty < 0"),
+                    ("STREAM", "SELECT id, ts + 1h AS later FROM o FROM NOW EVENT TIME later DELAY 5m"))):
+                assert state(session, f"CREATE {kind} {zone[0]}{number} AS {query}") is None, \
+                    (zone, query, failure(session, f"CREATE {kind} {zone[0]}{number} AS {query}"))
 
 
-def test_postgres_views_are_copied_with_their_meaning_and_compute_in_utc() -> None:
+def test_postgres_flows_copy_a_plain_view_only_if_the_zone_is_the_same() -> None:
     with PostgresServer() as server, connect(server.postgres) as session:
         fill(session)
         session.execute("CREATE VIEW p AS SELECT at::date AS day FROM s WHERE k LIKE 'a%' "
-                        "AND at >= current_date - interval '36500 days'; SET TimeZone = 'America/New_York'")
-        said = notices_of(session, "CREATE MATERIALIZED VIEW m AS SELECT day, count(*) AS n FROM p GROUP BY 1")
-        assert "in its copy of view p" in said and "counts in UTC" in said, said
+                        "AND at >= current_date - interval '36500 days'; CREATE VIEW fruit AS SELECT k, at FROM s;"
+                        "SET TimeZone = 'America/New_York'; CREATE MATERIALIZED VIEW kinds AS SELECT count(k) FROM fruit")
+        create = "CREATE MATERIALIZED VIEW m AS SELECT day, count(*) AS n FROM p GROUP BY 1"
+        assert "SET TIME ZONE 'UTC'" in failure(session, create)
+        session.execute("SET TIME ZONE 'UTC';" + create)
         assert server.sql("SELECT * FROM m") == [["2024-03-09", 1]]
-        dumped = "CREATE MATERIALIZED VIEW d AS SELECT m.n FROM ((public.m JOIN public.m n ON true) JOIN s ON true)"
-        assert "without parentheses" in failure(session, dumped)
+        session.execute("CREATE MATERIALIZED VIEW d AS SELECT m.n FROM ((public.m JOIN public.m n USING (day)) "
+                        "JOIN kinds ON count > m.n)")
+        assert server.sql("SELECT * FROM d") == [[1]]

@@ -2,7 +2,7 @@
 import pytest
 
 from support.harness import Server, wait_for
-from support.postgres import PostgresServer, connect, failure, notices_of
+from support.postgres import PostgresServer, connect
 
 TRIPS = "CREATE STREAM trips (car TEXT, km INTEGER, ts TIMESTAMP, EVENT TIME ts) PARTITIONS 1"
 VIEW = "CREATE MATERIALIZED VIEW v"
@@ -66,59 +66,20 @@ def test_other_dialects_advice_after_expiry_keeps_the_rows() -> None:
         assert server.sql("SELECT car, km FROM v") == [["a", 7]]
 
 
-def test_other_dialects_a_view_names_its_differences_from_postgres() -> None:
-    first = "DISTINCT ON (car) car, km FROM trips ORDER BY car, km"
+def test_other_dialects_a_view_has_the_value_of_the_session() -> None:
     with PostgresServer() as server, connect(server.postgres, options="-c TimeZone=Asia/Tokyo") as session:
-        notices = notices_of(session)
-        server.sql(TRIPS)
-        server.sql("INSERT INTO trips VALUES ('a', NULL, '2024-01-01T16:00:00Z'), ('a', 3, '2024-01-01T17:00:00Z')")
-        for number, (select, notice) in enumerate([
-                (first, "NULLS LAST"),
-                (first + " NULLS LAST", None),
-                ("count(*) AS n FROM trips WHERE car LIKE 'A%'", "letter case"),
-                ("count(*) AS n FROM trips WHERE car <> 'like'", None),
-                ("ts AT TIME ZONE 'Asia/Tokyo' AS t, count(*) AS n FROM trips GROUP BY 1", "cast it to date"),
-                ("date_trunc('day', ts) AS d, count(*) AS n FROM trips GROUP BY 1", "'day', ts, 'Asia/Tokyo'"),
-                ("bucket(ts, '1d', 'Asia/Tokyo') AS d, count(*) AS n FROM trips GROUP BY 1", None)]):
-            notices.clear()
-            session.execute(f"{VIEW}{number} AS SELECT {select}")
-            told = [one for one in notices if one.startswith("its ")]
-            assert len(told) == (notice is not None) and all(notice in one for one in told), (select, notices)
-        assert session.execute("SELECT km FROM v1").fetchall() == [(3,)]
-        assert session.execute("SELECT n FROM v6 WHERE d = '2024-01-02'").fetchall() == [(2,)]
-
-
-def test_other_dialects_each_named_form_gives_a_view_the_value_of_the_session() -> None:
-    with PostgresServer() as server, connect(server.postgres, options="-c TimeZone=Asia/Tokyo") as session:
-        notices = notices_of(session)
         server.sql("CREATE STREAM s (qty INTEGER, r REAL, t TEXT, j JSON, ts TIMESTAMP, EVENT TIME ts)")
         server.sql("INSERT INTO s VALUES " + ", ".join(
             f"""({qty}, 2.75, 'ab', '{{"n":{8 + qty}}}', '2024-01-01T17:00:00Z')""" for qty in (1, 2, 2, 2)))
-
-        def create(select: str) -> list[str]:
-            session.execute("DROP MATERIALIZED VIEW IF EXISTS v")
-            notices.clear()
-            session.execute(f"{VIEW} AS {select}")
-            return [one for one in notices if one.startswith("its ")]
-
-        for around, part in [
-                ("{} AS x FROM s", "sum(qty) / count(*)"), ("{} AS x FROM s", "100 * coalesce(sum(qty), 0) / 8"),
-                ("{} AS x FROM (SELECT sum(qty) AS total FROM s) q", "total / 2"), ("sum({}) AS x FROM s", "r % 2"),
-                ("sum({}) AS x FROM s", "CAST(r AS INTEGER)"), ("count(*) AS x FROM s WHERE {}", "t LIKE 'A%'"),
-                ("max({}) AS x FROM s", "ts::date"), ("max({}) AS x FROM s", "extract(hour FROM ts)"),
-                ("max({}) AS x FROM s", "date_trunc('month', ts)"), ("{} AS x FROM s", "max(j ->> 'n')"),
-                ("max({}::text) AS x FROM s", "(qty > 1)")]:
-            select = "SELECT " + around
-            wanted = session.execute(select.format(part)).fetchall()
-            [told] = create(select.format(part))
-            assert told.startswith(f"its {part} "), told
-            assert session.execute("TABLE v", prepare=False).fetchall() != wanted, told
-            assert create(select.format(told.split(" write ")[1])) == [], told
-            assert session.execute("TABLE v", prepare=False).fetchall() == wanted, told
-
-        session.execute("SET weir.strict = on")
-        windows = "SELECT window_start, {} AS x FROM TUMBLE(s, 1h) GROUP BY 1 LATENESS 1m EMIT FINAL"
-        assert create(windows.format("sum(r) / count(*) + max(qty) / 2 + sum(qty)::numeric / 2")) == []
-        assert "sum(qty) * 1.0 / 2" in failure(session, f"{VIEW}2 AS " + windows.format("sum(qty) / 2"))
-        assert "offset" in failure(session, "CREATE STREAM v2 AS SELECT qty FROM s WHERE ts >= '2024-01-02'")
-        assert server.sql("SELECT name FROM sys.views") == [["v"]]
+        for number, select in enumerate([
+                "sum(qty) / count(*) FROM s", "100 * coalesce(sum(qty), 0) / 8 AS x FROM s", "sum(r % 2) FROM s",
+                "total / 2 FROM (SELECT sum(qty) AS total FROM s) q", "sum(CAST(r AS INTEGER)) FROM s",
+                "count(*) FROM s WHERE t LIKE 'A%'", "max(ts::date) FROM s", "max(extract(hour FROM ts)) FROM s",
+                "max(date_trunc('month', ts)) FROM s", "max(j ->> 'n') FROM s", "max((qty > 1)::text) FROM s",
+                "count(*) FROM s WHERE ts >= '2024-01-02'", "max(ts AT TIME ZONE 'Asia/Kolkata') FROM s",
+                "DISTINCT ON (t) t, nullif(qty, 2) AS n FROM s ORDER BY t, n",
+                "max(2.5::float8::int), max(date_trunc('day', qty * interval '25 hours')) AS d, max(r::real / 3) AS e FROM s"]):
+            wanted = session.execute(f"SELECT {select}").fetchall()
+            session.execute(f"{VIEW}{number} AS SELECT {select}; CREATE VIEW p{number} AS SELECT {select}")
+            for name in f"v{number}", f"p{number}":
+                assert session.execute(f"TABLE {name}").fetchall() == wanted, (name, select)

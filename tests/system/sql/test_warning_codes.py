@@ -38,21 +38,15 @@ def test_warning_codes_reach_postgres_clients_with_each_notice():
     with PostgresServer() as server, connect(server.postgres) as session:
         codes = []
         session.add_notice_handler(lambda notice: codes.append(notice.source_function))
-        differs, doubt = "notice.postgres_difference", "doubt.other_dialect"
-        view = "CREATE MATERIALIZED VIEW {} AS SELECT count(*) AS n FROM t WHERE name LIKE 'a%'"
+        differs = "notice.postgres_difference"
         for statement, expected in (
                 ("CREATE TABLE t (id bigint PRIMARY KEY, name text, at timestamptz)", {differs}),
                 ("CREATE INDEX ON t (name)", {differs}),
-                (view.format("v"), {doubt}),
-                ("DELETE FROM t WHERE at + 30 < at", {doubt, "doubt.assumed_unit"}),
                 ("COMMIT", set()),
                 ("BEGIN; CREATE STREAM s (n INTEGER); ROLLBACK", {differs})):
             codes.clear()
             session.execute(statement)
             assert codes and set(codes) - {"notice.outcome"} == expected, (statement, codes)
-        session.execute("SET weir.careful = on")
-        assert state(session, view.format("w")) == "0A000"
-        assert server.sql("SELECT name FROM sys.views WHERE name IN ('v', 'w')") == [["v"]]
 
 
 def test_warning_codes_come_with_a_token_and_with_a_search():

@@ -440,14 +440,14 @@ bool Translator::has_constant(const Value& value) {
 Value Translator::at_time_zone(const Expr& written, const Value& time, Value zone) {
     zone = coerce(zone, Type::text);
     const bool is_utc = has_word("utc etc/utc gmt z", lower_ascii(zone.constant.value_or("")));
-    if (time.is_column_in_utc && !is_utc) {
-        const std::string doubt = concat(
-            "a column is converted to UTC and then to another zone. It is a timestamptz here, so the result is shifted "
-            "the other way. For the local time, leave out the first conversion: write x AT TIME ZONE ",
-            zone.constant ? zone.sql : "zone", ". If both are meant, write x::timestamptz");
-        if (stored_) return fail(time.token, "0A000", doubt);
-        notice(doubt);
-    }
+    // That is how PostgreSQL's users read a `timestamp`, which the column may have been in a mirror's database.
+    if (time.is_column_in_utc && !is_utc)
+        return fail(
+            time.token, "0A000",
+            concat("a column is converted to UTC and then to another zone. It is a timestamptz here, so the result "
+                   "would be "
+                   "shifted the other way. For the local time, leave out the first conversion: write x AT TIME ZONE ",
+                   zone.constant ? zone.sql : "zone", ". If both are meant, write x::timestamptz"));
     if (time.type == Type::timestamp)
         return made(utc(time.as_local_time.empty() ? time.sql : time.as_local_time, zone), Type::timestamptz);
     Value shown = timestamp_at(local(coerce(time, Type::timestamptz).sql, zone));
