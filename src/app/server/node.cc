@@ -30,6 +30,7 @@
 #include "server/server_tables.h"
 #include "shard/copy.h"
 #include "statement/other_shards.h"
+#include "statement/outdated_sql.h"
 #include "statement/refresher.h"
 #include "statement/schemas.h"
 #include "statement/sink_state.h"
@@ -326,6 +327,7 @@ void Node::make_pools(const Opening& opening) {
     pool.spill = make_spill_budget(*metrics_, opening.settings);
     pool.server_tables = {config_table([this] { return settings_.now()->effective; }),
                           protected_table(*catalog_),
+                          statement::outdated_sql_table(*catalog_),
                           nodes_table([this] { return shard_states(); }),
                           shards_table([this] { return shard_states(); }),
                           metrics_table(*metrics_),

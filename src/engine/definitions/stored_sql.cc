@@ -7,6 +7,7 @@
 #include "base/limits.h"
 #include "base/message.h"
 #include "base/number_text.h"
+#include "base/semantics_rules.h"
 #include "base/text.h"
 #include "binder/tokens.h"
 #include "definitions/plain_view.h"
@@ -73,6 +74,7 @@ std::string binding_string(const Json& json) {
 
 sql::BoundSql binding_from(const Json& json) {
     sql::BoundSql bound{binding_string(binding_field(json, "sql")), binding_string(binding_field(json, "columns"))};
+    bound.has_old_rules = binding_field(json, "semantics").is_null();
     for (const Json& one : binding_field(json, "tables")) {
         sql::BoundSql::Table table{binding_string(binding_field(one, "name"))};
         for (const Json& column : binding_field(one, "columns"))
@@ -96,6 +98,7 @@ sql::BoundSql binding_from(const Json& json) {
 Json binding_json(const sql::BoundSql& bound) {
     Json json = {{"sql", bound.sql}, {"tables", Json::array()}};
     if (!bound.columns.empty()) json["columns"] = bound.columns;
+    if (!bound.has_old_rules) json["semantics"] = since::corrected_results;
     for (const sql::BoundSql::Table& table : bound.tables) {
         Json one = {{"name", table.name}, {"columns", table.columns}};
         if (table.hidden > 0) one["hidden"] = table.hidden;
@@ -154,8 +157,11 @@ StoredSql StoredSql::of(const CatalogKind& kind, std::string_view name, ObjectBo
     const Json& bindings = binding_field(json, "texts");
     visit_texts(kind, object.body, [&](const std::string& part, const std::string& own) {
         StoredText text{part, {own, kind.name == plain_view_kind_name ? object.body[PlainViewMember::columns] : ""}};
+        text.bound.has_old_rules = true;
         if (const std::size_t i = object.texts.size(); bindings.is_array() && i < bindings.size()) {
-            text.bound.tables = binding_from(binding_field(bindings[i], "bound")).tables;
+            sql::BoundSql bound = binding_from(binding_field(bindings[i], "bound"));
+            text.bound.tables = std::move(bound.tables);
+            text.bound.has_old_rules = bound.has_old_rules;
             for (const Json& earlier : binding_field(bindings[i], "earlier"))
                 text.earlier.push_back(binding_from(earlier));
         }
@@ -193,7 +199,8 @@ std::string StoredSql::title() const {
 
 std::string StoredSql::binding_of(std::string_view text) const {
     for (const StoredText& one : texts)
-        if (one.bound.sql == text && !one.bound.tables.empty()) return encode_binding(one.bound);
+        if (one.bound.sql == text && !text.empty() && (!one.bound.tables.empty() || one.bound.has_old_rules))
+            return encode_binding(one.bound);
     return {};
 }
 
@@ -242,7 +249,7 @@ ObjectBody StoredSql::stored() const {
 log::ObjectPut StoredSql::rebinding() const {
     Json json = bindings_json(*this);
     json["replaces"] = body_checksum(body);
-    log::ObjectPut put{kind->name, name, body};
+    log::ObjectPut put{kind->name, name, body_with_texts(*this)};
     put.body[place_of_binding(*kind)] = json_text(json);
     return put;
 }

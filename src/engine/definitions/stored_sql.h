@@ -2,8 +2,8 @@
 // member with the bindings of its texts (sql/bound_sql.h), which only the server writes:
 //
 //   {"digest": hex, "replaces": checksum, "texts": [{"part", "bound": BINDING, "earlier": [BINDING]}]}
-//   BINDING = {"sql", "columns", "tables": [{"name", "columns", "hidden", "has_members", "renamed", "identities",
-//                                           "replaced", "undeclared"}]}
+//   BINDING = {"sql", "columns", "semantics", "tables": [{"name", "columns", "hidden", "has_members", "renamed",
+//                                                        "identities", "replaced", "undeclared"}]}
 //
 // The node that proposes an entry binds; apply only stores. Pure functions.
 #pragma once
@@ -67,7 +67,7 @@ struct StoredSql {
     os::Digest token_digest() const { return digest ? *digest : text_digest(); }
 
     ObjectBody stored() const;  // `body` with `texts` and `digest`
-    // These change the object only if it still has `body`. The first changes nothing but its bindings.
+    // These change the object only if it still has `body`. The first keeps its revision and its time.
     log::ObjectPut rebinding() const;
     log::Restated restatement() const;
 };

@@ -135,12 +135,14 @@ sql::BoundSql binding_of_refreshed(const sql::CreateView& stored) {
     for (const sql::Printed& note : sql::notes_in(stored, sql::printed_binding))
         if (Result<sql::BoundSql> decoded = decode_binding(note.type)) bound = std::move(decoded).value();
     bound.sql = stored.query.sql;
+    bound.has_old_rules = stored.semantics < since::corrected_results;
     return bound;
 }
 
 // The stored binding gets "-" as its text, so that the definition does not hold the query twice.
 void set_binding_of_refreshed(sql::CreateView& view, sql::BoundSql query) {
     view.query.sql = std::exchange(query.sql, "-");
+    query.has_old_rules = view.semantics < since::corrected_results;
     sql::set_note(view, std::string(sql::printed_binding), encode_binding(query));
 }
 

@@ -2,6 +2,7 @@
 // would read b once for each row of a. The member becomes a hidden column of b, and ON gets the same equality on that
 // column, by which b keeps its rows (store/detail/kept_rows.h). The column is NUMERIC, so it equals whatever the member
 // equals, and more: the user's own condition stays, and decides.
+#include "binder/draws.h"
 #include "query/catalog_reader.h"
 #include "store/expression.h"
 #include "syntax/parser.h"
@@ -122,7 +123,7 @@ void find_joined_tables(const syntax::Query& query, std::vector<const syntax::Ta
 bool can_be_evaluated_twice(const syntax::Expr& expr) {
     return !contains(expr, [](const syntax::Expr& part) {
         return part.query != nullptr || part.kind == syntax::Kind::parameter || part.kind == syntax::Kind::collate ||
-               part.is_call("random") || part.is_call("randomblob");
+               sql::is_chance_call(part);
     });
 }
 

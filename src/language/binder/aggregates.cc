@@ -26,7 +26,8 @@ std::string aggregate_type(AggregateKind kind, const std::string& given, int sem
         if (kind == AggregateKind::avg) return record::DecimalType().name();
         return kind >= AggregateKind::approx_quantile ? "REAL" : argument;
     }
-    const bool is_number = argument == "INTEGER" || argument == "REAL" || is_days_type(argument);
+    const bool is_number =
+        argument == "INTEGER" || argument == "REAL" || argument == some_total || is_days_type(argument);
     const bool is_duration = argument == some_duration || (semantics >= since::typed_expressions &&
                                                            (argument == "INTERVAL" || argument == real_duration));
     const bool gives_real = kind == AggregateKind::avg ||
@@ -43,6 +44,12 @@ std::string aggregate_type(AggregateKind kind, const std::string& given, int sem
     return is_number ? argument : std::string(some_number);
 }
 
+std::string computed_aggregate_type(AggregateKind kind, const std::string& type, int semantics) {
+    if (kind == AggregateKind::sum && type == "INTEGER" && semantics >= since::corrected_results)
+        return std::string(some_total);
+    return type == "TEXT" && semantics >= since::typed_expressions ? std::string(some_text) : type;
+}
+
 AggregateArguments aggregate_arguments(AggregateKind kind, std::string_view value_type, std::string_view second_type,
                                        int semantics) {
     using enum AggregateKind;
@@ -56,7 +63,8 @@ AggregateArguments aggregate_arguments(AggregateKind kind, std::string_view valu
     if (value_type == record::microseconds_type) return {};
     if (is_decimal_type(value_type)) return {.convert = sums ? "" : "weir_exact_real", .is_exact = sums};
     if (sums && old_decimal_named(value_type)) return {.convert = "weir_exact", .is_exact = true};
-    return {.may_be_text = value_type != "INTEGER" && value_type != "REAL" && !is_days_type(value_type)};
+    return {.may_be_text = value_type != "INTEGER" && value_type != "REAL" && value_type != some_total &&
+                           !is_days_type(value_type)};
 }
 
 std::string_view sort_function(std::string_view type, int semantics) {

@@ -12,6 +12,8 @@ using record::AggregateKind;
 
 // Of an aggregate over values of this type, as in a TableShape.
 std::string aggregate_type(AggregateKind kind, const std::string& argument, int semantics);
+// Returns the type that expressions see in an aggregate's result, where `type` is what aggregate_type() gives.
+std::string computed_aggregate_type(AggregateKind kind, const std::string& type, int semantics);
 // How an aggregate takes its arguments. The names are those of SQL functions; empty: none is needed.
 struct AggregateArguments {
     std::string_view convert = {};  // gives the value that it takes

@@ -7,6 +7,7 @@
 #include "base/text.h"
 #include "binder/doubts.h"
 #include "binder/tokens.h"
+#include "binder/typing/corrections.h"
 #include "binder/typing/decimals.h"
 #include "binder/typing/equality.h"
 #include "binder/typing/grouping.h"
@@ -22,6 +23,7 @@
 #include "record/subtypes.h"
 #include "record/time_math.h"
 #include "syntax/advice.h"
+#include "syntax/semantics_clause.h"
 #include "types/functions.h"
 
 #include <algorithm>
@@ -125,6 +127,19 @@ std::optional<std::string> digits_of_whole_real(const Node& node) {
     return std::to_string(static_cast<std::int64_t>(*number));
 }
 
+// Whether it reads a column with Column::is_other_time, and no column without that.
+bool reads_only_other_times(const Node& value) {
+    bool has_other = false;
+    for (std::vector<const Node*> left{&value}; !left.empty();) {
+        const Node& node = *left.back();
+        left.pop_back();
+        if (node.kind == Kind::column && !node.is_other_time) return false;
+        has_other = has_other || node.is_other_time;
+        left.insert(left.end(), node.args.begin(), node.args.end());
+    }
+    return has_other;
+}
+
 // The key of a window, and the distances of RANGE frames that wait for its type.
 struct RangeKey {
     Node* key = nullptr;
@@ -175,6 +190,7 @@ struct Common {
     Node* owner = nullptr;
     std::size_t seen = 0;  // it sees so many tables of WITHs, from the outermost on
     std::string zone = {};
+    int semantics = 0;
     State state = State::unbound;
     bool reads_itself = false;
 };
@@ -192,6 +208,7 @@ class Binder {
         all->holes = {{tree_.text(whole.span), query(whole, nullptr, outputs)}};
         Placed printed = TRY(typed_.print(*all));
         out_.sql = std::move(printed.sql);
+        out_.old_results = typed_.old_results();
         out_.positions = std::move(printed.places);
         out_.positions.emplace_back(out_.sql.size(), tree_.end(whole.span));
         out_.warnings = typed_.warnings();
@@ -206,6 +223,7 @@ class Binder {
 
     RewrittenQuery flow(const Query& whole) {
         reads_of(whole, true);
+        out_.old_results = typed_.old_results();
         out_.warnings = typed_.warnings();
         return std::move(out_);
     }
@@ -222,6 +240,7 @@ class Binder {
         Node* value = import(expr.bare(), scope);
         if (role == Role::distinct && value->kind == Kind::row) make_one_value(typed_, *value);
         convert(*value, scope);
+        if (role == Role::distinct) group_members(typed_, *value);
         if (role == Role::condition && !typed_.is_early()) convert_condition(typed_, *value);
         promote(typed_, *value);
         if (role == Role::member) decimal_to_any(typed_, *value);
@@ -505,6 +524,7 @@ class Binder {
         if (!converts_) return;
         TypeSet given;  // conversions do not keep this mark
         if (typed_.semantics() >= since::postgres_syntax) {
+            regroup_concatenations(typed_, node);
             make_plain(typed_, node);
             apply_time_zone(typed_, node);
             convert_times_of_day(typed_, node);
@@ -599,6 +619,7 @@ class Binder {
         if (reads_) note_member(node);
         if (node.kind != Kind::call && !node.args.empty() && takes_json(node, 0)) open_text(*node.args[0]);
         if (node.calls({"min", "max"}) && node.args.size() == 1) note_order(node.args[0]->stored_text);
+        if (node.calls({"first", "last"}) && node.args.size() == 1 && node.keys.empty()) check_order(node, scope);
         if (node.calls({"datediff", "date_diff"}) && !node.args.empty()) check_unit(node);
         if (find_ != nullptr && written.is_call("search")) note_search(written, scope);
         if (const std::optional<Member> below = member_below_payload(scope, node);
@@ -616,7 +637,9 @@ class Binder {
             node.bucket = found.column->bucket;
             node.stored_text = stored_text_of(*found.source, *found.column);
             node.is_event_time = found.column->is_event_time && found.source == scope.sources.data();
+            node.is_other_time = found.column->is_other_time;
         }
+        if (member && found.column != nullptr) node.args[0]->is_other_time = found.column->is_other_time;
         if (const auto bare = found.column != nullptr ? found.column->bare_column : std::nullopt;
             bare && std::ranges::count(out_.bare_columns, *bare) == 0)
             out_.bare_columns.push_back(*bare);
@@ -625,6 +648,15 @@ class Binder {
         if (member) member_names_.push_back(member->name.substr(0, member->name.find('.')));
         if (member && !member->stream.empty() && std::ranges::count(out_.members, *member) == 0)
             out_.members.push_back(*member);
+    }
+
+    void check_order(const Node& call, const Scope& scope) {
+        if (scope.orders_by_other_time() && typed_.corrects("first() or last() goes by another time than the events'"))
+            typed_.warn(WarningCode::undefined_order,
+                        concat(call.text,
+                               "() goes by the time of the events, and its subquery leaves that out; "
+                               "select it there, or name the order, as in ",
+                               call.text, "(x ORDER BY paid_at)"));
     }
 
     // Explains that the unit needs quotes. Other databases take it without them, as in DATEDIFF(SECOND, a, b).
@@ -692,8 +724,11 @@ class Binder {
     }
 
     void window(const syntax::Window& over, Scope& scope, Node& owner) {
-        for (const Expr* part : over.partition_by)
-            group_by_value(typed_, expression(*part, scope, owner));
+        for (const Expr* part : over.partition_by) {
+            Node& key = expression(*part, scope, owner);
+            group_by_value(typed_, key);
+            group_members(typed_, key);
+        }
         // A frame can be bound before or after the named window that has its key.
         RangeKey& range = range_keys_[&ordering_window(over, scope.select)];
         for (const syntax::Sort& sort : over.order_by) {
@@ -727,9 +762,11 @@ class Binder {
         }
         const Measure measure = key.type.measure();
         for (Node* distance : distances) {
-            if (distance->kind == Kind::number && measure == Measure::date)
-                typed_.warn(WarningCode::assumed_unit,
-                            "a RANGE of dates does not count days; write RANGE INTERVAL '7 days' PRECEDING");
+            if (measure == Measure::date && distance->type.measure() <= Measure::number &&
+                typed_.corrects("a number in the RANGE of a date does not count days")) {
+                typed_.apply(*distance, "86400000 * $1", of::interval);
+                if (key.type.measure() == Measure::date) typed_.apply(key, "weir_timestamp($1)", of::timestamp);
+            }
             if (measure < Measure::duration || !distance->calls({"weir_interval"}) || distance->args.empty()) continue;
             TypedTree::replace(*distance, *typed_.detach(*distance->args[0]));
             if (key.type.measure() == Measure::date) typed_.apply(key, "weir_timestamp($1)", of::timestamp);
@@ -742,10 +779,20 @@ class Binder {
     Node* query(const Query& whole, const Scope* parent, Outputs& outputs,
                 const syntax::CommonTable* common = nullptr) {
         Node& owner = *typed_.part(whole.span);
+        const int outer_semantics = typed_.semantics();
+        if (const int stated = syntax::stated_semantics(tree_.tokens, whole); stated != 0) {
+            typed_.set_semantics(stated);
+            put({whole.span.last - 2, whole.span.last}, "", owner);
+        }
         const std::size_t outer = commons_.size();
         for (const syntax::CommonTable& table : whole.with)
-            commons_.push_back(
-                {&table, {table.name, {}, false}, parent, &owner, outer + whole.with.size(), zone_of(whole, table)});
+            commons_.push_back({&table,
+                                {table.name, {}, false},
+                                parent,
+                                &owner,
+                                outer + whole.with.size(),
+                                zone_of(whole, table),
+                                typed_.semantics()});
         for (std::size_t index = outer; index < outer + whole.with.size(); ++index)
             bind_common(index);
         std::vector<Outputs> branches;
@@ -779,7 +826,6 @@ class Binder {
         Scope outside{parent};
         for (const Expr* count : {whole.limit, whole.offset})
             if (count != nullptr) decimal_to_real(typed_, expression(*count, outside, owner));
-        check_precedence(whole);
         const bool is_recursive = common != nullptr && common_of(*common).reads_itself;
         check_column_types(branches);
         unite_microseconds(branches, owner, is_recursive);
@@ -788,6 +834,8 @@ class Binder {
         outputs = combined(branches);
         if (branches.size() == 1 && &whole != outermost_ && outputs.is_whole && converts_)
             outputs.keys = result_keys(tree_, scopes.front(), whole, is_aggregate);
+        intersect_first(whole, owner);
+        typed_.set_semantics(outer_semantics);
         commons_.resize(outer);
         sort_holes(owner);
         return &owner;
@@ -802,9 +850,12 @@ class Binder {
         commons_.resize(common.seen);
         Outputs given;
         const std::string readers_zone = typed_.zone();
+        const int readers_semantics = typed_.semantics();
         typed_.set_zone(common.zone);
+        typed_.set_semantics(common.semantics);
         Node* bound = query(*common.table->query, common.parent, given, common.table);
         typed_.set_zone(readers_zone);
+        typed_.set_semantics(readers_semantics);
         common.owner->holes.push_back({tree_.text(common.table->query->span), bound});
         define(*common.table, given);
         commons_[index].state = Common::State::bound;
@@ -843,15 +894,21 @@ class Binder {
         return source;
     }
 
-    void check_precedence(const Query& whole) {
-        bool has_other = false;
-        for (const Select* one : whole.selects) {
-            if (one->compound == Compound::intersect && has_other)
-                typed_.warn(
-                    WarningCode::misleading_syntax,
-                    "UNION, EXCEPT and INTERSECT are computed from left to right; to intersect first, write a UNION "
-                    "SELECT * FROM (b INTERSECT c)");
-            has_other = has_other || (one->compound != Compound::none && one->compound != Compound::intersect);
+    // SQLite goes from left to right, so each run of INTERSECTs behind another operator becomes a subquery.
+    void intersect_first(const Query& whole, Node& owner) {
+        const auto intersects = [&whole](std::size_t s) {
+            return s < whole.selects.size() && whole.selects[s]->compound == Compound::intersect;
+        };
+        for (std::size_t s = 1; s < whole.selects.size(); ++s) {
+            if (intersects(s) || !intersects(s + 1) ||
+                !typed_.corrects("UNION, EXCEPT and INTERSECT are computed from left to right"))
+                continue;
+            const std::size_t word = whole.selects[s]->span.first - 1;
+            put({word, word + 1}, concat(tree_.tokens[word].text, " SELECT * FROM ("), owner);
+            while (intersects(s + 1))
+                ++s;
+            const std::string_view last = tree_.text(whole.selects[s]->span);
+            owner.holes.push_back({last.substr(last.size()), typed_.verbatim(")", owner)});
         }
     }
 
@@ -1137,6 +1194,7 @@ class Binder {
         column.bucket = bucket_of(node);
         column.value = &value;
         column.stored_text = node.stored_text;
+        column.is_other_time = scope.select->group_by.empty() && reads_only_other_times(node);
         column.is_event_time = node.is_event_time && node.kind == Kind::column && typed_.is_query();
         outputs.add(std::move(column), &node);
     }
@@ -1344,6 +1402,7 @@ class Binder {
             typed_.number_parameters();
         }
         group_by_value(typed_, key);
+        group_by_member(key, term, one, outputs, scope);
         if (term.kind != Kind::column || term.path.size() != 1 || is_view_) return;
         const std::string& name = term.path[0].text;
         const syntax::Item* named = one.aliased(term);
@@ -1369,6 +1428,20 @@ class Binder {
         typed_.warn(is_raw_time && is_coarser ? WarningCode::misleading_syntax : WarningCode::shadowed_alias,
                     concat("GROUP BY ", name, " groups by the table's column, not by the expression that is named ",
                            name, "; for that, write its number, such as GROUP BY ", *output + 1));
+    }
+
+    // A group of 9 and "9" shows one of the two, because its item stays as it is.
+    void group_by_member(Node& key, const Expr& term, const Select& one, const Outputs& outputs, const Scope& scope) {
+        const auto has_it = [&term](const Source& source) { return source.find(term.path[0].text) != nullptr; };
+        const bool is_alias = one.aliased(term) != nullptr && std::ranges::none_of(scope.sources, has_it);
+        const auto item = is_alias || term.kind == Kind::number ? output_named(term, outputs) : std::nullopt;
+        if (!item || *item >= outputs.values.size() || outputs.values[*item] == nullptr)
+            return group_members(typed_, key);
+        Node& value = *typed_.detach(*outputs.values[*item]);
+        group_members(typed_, value);
+        if (!value.calls({"weir_group_key"})) return;
+        TypedTree::replace(key, value);
+        typed_.number_parameters();
     }
 
     // The column of the result that a number or a name in ORDER BY means.

@@ -61,7 +61,7 @@ std::optional<record::DecimalType> old_decimal_named(std::string_view type) {
 std::string shown_type(std::string_view type) {
     if (type == real_duration || type == real_days || old_decimal_named(type)) return "REAL";
     if (type == some_duration) return "INTERVAL";
-    if (type == some_condition || type == some_days) return "INTEGER";
+    if (type == some_condition || type == some_days || type == some_total) return "INTEGER";
     if (type == some_date || type == some_text || type == some_document || type == some_uuid) return "TEXT";
     return std::string(type.ends_with('?') ? "" : type);
 }

@@ -48,6 +48,8 @@ inline constexpr std::string_view real_days = "REAL DAYS?";
 inline bool is_days_type(std::string_view type) {
     return type == some_days || type == real_days;
 }
+// A sum of integers. It is an INTEGER whose quotient keeps its fraction.
+inline constexpr std::string_view some_total = "TOTAL?";
 // A condition and a JSON document that are computed. Results show them as 1 or 0, and as a string.
 inline constexpr std::string_view some_condition = "CONDITION?";
 inline constexpr std::string_view some_document = "DOCUMENT?";
@@ -133,6 +135,8 @@ struct RewrittenQuery {
     std::vector<CalledSearch> searches = {};
     Warnings doubts_in_change = {};         // more of them, if the query belongs to an INSERT, UPDATE or DELETE
     std::vector<Member> bare_columns = {};  // those that it names, of the columns with FieldColumn::reads_bare_value
+    // The results that it has only because of an old SEMANTICS, as in "random() is a 64-bit integer".
+    std::vector<std::string> old_results = {};
 
     std::size_t user_position(std::size_t rewritten) const;
 };

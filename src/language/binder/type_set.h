@@ -38,9 +38,10 @@ struct TypeSet {
 
     bool is_number() const;  // that SQLite holds as one, so not a DECIMAL
     bool is_old_decimal() const { return has({old_decimal_bit}) && is_number(); }
-    bool is_text() const;  // not a literal, and not from JSON
-    bool is_json() const;  // each value is text or a number, as it came
-    bool is_time() const;  // it is compared as a time
+    bool is_surely_real() const;  // SQLite holds no value of it as an integer
+    bool is_text() const;         // not a literal, and not from JSON
+    bool is_json() const;         // each value is text or a number, as it came
+    bool is_time() const;         // it is compared as a time
     bool is_mixed_time() const { return is_time() && may_be_text(); }
     bool is_pure_time() const { return is_time() && !may_be_text(); }
     bool may_be_text() const;
@@ -82,6 +83,8 @@ inline constexpr TypeSet promoted{1U << 24};
 inline constexpr TypeSet old_decimal{TypeSet::old_decimal_bit};
 inline constexpr TypeSet given{1U << 27};  // made from an exact parameter (equality.h)
 inline constexpr TypeSet days{1U << 28};   // a number of days: date - date
+// A number whose quotient keeps its fraction, even where SQLite holds it as an integer.
+inline constexpr TypeSet fractional{1U << 29};
 // Text in which every UUID has one spelling. A union keeps the mark only if both sides have it.
 inline constexpr TypeSet uuid{TypeSet::uuid_bit};
 
@@ -94,6 +97,9 @@ inline constexpr TypeSet unknown = other | unsure;
 
 inline bool TypeSet::is_number() const {
     return is(of::number | of::boolean | of::interval);
+}
+inline bool TypeSet::is_surely_real() const {
+    return is(of::real) && !has(of::fractional);
 }
 inline bool TypeSet::is_text() const {
     return has(of::text | of::moment) && is(of::text | of::moment | of::literal);

@@ -378,7 +378,12 @@ class ScanPlanner {
             // In a join, the name of an item may also be that of another table's column, which comes first.
             const ScanNode node = scan_.is_joined && terms_[term].item != none ? nullptr : meant_by(term);
             are_all = are_all && is_key(node);
-            if (is_key(node)) grouped_.push_back({terms_.text(node), key_name(node)});
+            if (!is_key(node)) continue;
+            // The items read the member itself, so the scan gives that, and merges its spellings.
+            const bool is_member_key = node->is_call("weir_group_key") && node->args.size() == 1;
+            const ScanNode key = is_member_key ? scan_node(node->args[0]) : node;
+            grouped_.push_back({terms_.text(key), key_name(key)});
+            if (is_member_key) member_keys_.push_back(grouped_.back().name);
         }
         return are_all;
     }
@@ -434,6 +439,8 @@ class ScanPlanner {
             return false;
         if (!std::ranges::all_of(left_to_sqlite(), [this](ScanNode node) { return rewrite(node); })) return false;
         if (!grouped_.empty()) plan_top_groups();
+        for (Output& one : scan_.outputs)
+            one.is_member_key = std::ranges::count(member_keys_, one.name) > 0;
         if (select_.select.from_end < select_.select.group_end)
             edit({select_.select.from_end, select_.select.group_end}, "");
         if (select_.having != nullptr) edit({select_.select.group_end, select_.select.group_end + 1}, "WHERE");
@@ -555,6 +562,7 @@ class ScanPlanner {
     std::vector<ScanNode> remaining_;    // conjuncts of WHERE and ON that SQLite keeps
     std::vector<ScanNode> restricting_;  // those of them that a row of the table must pass to be joined
     std::vector<Grouped> grouped_;
+    std::vector<std::string> member_keys_;  // names of outputs
     bool has_partial_sums_ = false;
     std::vector<Edit> edits_;
 };

@@ -119,6 +119,7 @@ struct PushedScan {
             rounded,  // to an INTEGER
             square_root,
             logarithm,
+            group_key,
         };
         Kind kind = Kind::other;
         std::string sql;  // over a table of all inputs
@@ -168,6 +169,7 @@ struct PushedScan {
         std::vector<std::size_t> arguments = {};  // terms, of a function
         std::size_t distinct = none;              // a term; only the first row with each of its values counts
         bool is_exact = false;                    // a sum, total or average of DECIMALs
+        bool is_member_key = false;               // in the mode `groups`, values with one weir_group_key() are one key
         // All that it reads. Some may be `none`.
         std::vector<std::size_t> terms() const {
             std::vector<std::size_t> all = {term, filter, distinct};

@@ -255,7 +255,7 @@ std::vector<std::string> column_identities(const record::Stream& source) {
 }
 
 BoundSql BoundSql::bound_to(const FindShape& find) const {
-    BoundSql next{sql, columns, tables};
+    BoundSql next = *this;
     for (const std::string& query : tables.empty() ? queries_in(*this) : std::vector<std::string>()) {
         const Result<Reads> reads = query_reads(query, [](std::string_view) { return nullptr; });
         for (const std::string& name : reads ? reads.value().tables : std::vector<std::string>())

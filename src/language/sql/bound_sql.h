@@ -51,6 +51,7 @@ struct BoundSql {
     std::string sql;                 // a query or a script. Statements other than queries are not bound
     std::string columns = {};        // of a plain view: "(a, b)", or empty
     std::vector<Table> tables = {};  // empty if it is not bound
+    bool has_old_rules = false;      // its queries have semantics_of_old_query, unless they state another
 
     // In these, a table that `find` does not know keeps the columns that it had.
     BoundSql bound_to(const FindShape& find) const;

@@ -21,6 +21,8 @@ bool add_doubts_of(const std::string& query, int semantics, const FindShape& fin
         binder::flow_as_query(parsed.value().tree, *parsed.value().root, find,
                               semantics == 0 ? semantics_newest : std::max(semantics, since::exact_types));
     add_all(all.warnings, bound.warnings);
+    for (const std::string& result : bound.old_results)
+        if (std::ranges::count(all.old_results, result) == 0) all.old_results.push_back(result);
     all.members.insert(all.members.end(), bound.members.begin(), bound.members.end());
     all.ordered_texts.insert(all.ordered_texts.end(), bound.ordered_texts.begin(), bound.ordered_texts.end());
     return true;

@@ -14,6 +14,7 @@ namespace weir::sql {
 struct FlowDoubts {
     Warnings warnings = {};
     std::vector<Member> members = {}, ordered_texts = {};
+    std::vector<std::string> old_results = {};
 };
 
 // Takes a statement as it was sent or as it is stored. Only the CREATE of a stream, a table or a view has doubts. Those

@@ -201,7 +201,7 @@ TableShape slot_shape(const CreateView& view, const record::Schema& schema, Flow
                 counts_rows(item.aggregate)
                     ? "INTEGER"
                     : aggregate_type(item.aggregate, expressions.type_of(item.argument_sql, stream), view.semantics);
-            add(view.semantics >= since::typed_expressions && type == "TEXT" ? some_text : type);
+            add(computed_aggregate_type(item.aggregate, type, view.semantics));
         }
     }
     return row;
@@ -220,6 +220,7 @@ Placed slot_text(const std::vector<RowPiece>& pieces, std::size_t keys) {
 
 std::string stored_type(std::string_view type) {
     if (type == some_condition) return "BOOLEAN";
+    if (type == some_total) return "INTEGER";
     if (type == some_document) return "JSON";
     if (type == some_date) return "DATE";
     if (old_decimal_named(type)) return "REAL";

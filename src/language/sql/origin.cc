@@ -5,6 +5,7 @@
 #include "base/text.h"
 #include "binder/tokens.h"
 #include "syntax/parser.h"
+#include "syntax/semantics_clause.h"
 
 #include <algorithm>
 #include <array>
@@ -20,7 +21,13 @@ constexpr auto origin_type_names =
 std::uint32_t checksum_of_query(std::uint32_t crc, std::string_view query) {
     const auto parsed = syntax::read_query(query, syntax::Grammar::weir);
     if (!parsed) return crc32c(crc, query);
-    for (const Token& token : parsed.value().tree.tokens)
+    // An upgrade may have added the clause SEMANTICS.
+    std::vector<Token> tokens = parsed.value().tokens;
+    if (syntax::stated_semantics(tokens, *parsed.value().root) != 0) {
+        const auto end = tokens.begin() + static_cast<std::ptrdiff_t>(parsed.value().root->span.last);
+        tokens.erase(end - 2, end);
+    }
+    for (const Token& token : tokens)
         crc = crc32c(crc, (token.kind == TokenKind::word ? lower_ascii(token.text) : std::string(token.text)) + ' ');
     return crc;
 }

@@ -101,8 +101,7 @@ constexpr Advice advice_rows[] = {
      "The numbers keep equal rows apart"},
     {"using <|using >", "ORDER BY with USING", "ORDER BY x DESC"},
     {"fetch first", "FETCH FIRST", "LIMIT 10", "", only_own},
-    {"tablesample", "TABLESAMPLE", "WHERE random() < 0.1", "", only_port},
-    {"tablesample", "TABLESAMPLE", "WHERE abs(random() % 100) < 10", "", only_own},
+    {"tablesample", "TABLESAMPLE", "WHERE random() < 0.1"},
     {") search _ first|) cycle", "SEARCH or CYCLE",
      "WITH RECURSIVE r(n, path) AS (SELECT 1, '/1/' UNION ALL SELECT n % 3 + 1, path || (n % 3 + 1) || '/' FROM r "
      "WHERE strpos(path, '/' || (n % 3 + 1) || '/') = 0) SELECT n FROM r ORDER BY path",

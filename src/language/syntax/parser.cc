@@ -6,6 +6,7 @@
 #include "base/limits.h"
 #include "base/number_text.h"
 #include "base/reason.h"
+#include "base/semantics_rules.h"
 #include "record/time_math.h"
 #include "syntax/advice.h"
 #include "syntax/change.h"
@@ -609,10 +610,24 @@ class Parser {
             if (!take("ROW")) take("ROWS");
             if (take("LIMIT")) out.limit = expression();
         }
+        if (sees_semantics()) semantics();
         out.span.last = at_;
         out.height = highest_ + 1;
         highest_ = std::max(outside, out.height);
         return &tree_.queries.emplace_back(std::move(out));
+    }
+
+    // See semantics_clause.h.
+    bool sees_semantics() const {
+        return has_additions_ && !is_postgres_ && sees("SEMANTICS") && peek(1).kind == TokenKind::number;
+    }
+    void semantics() {
+        ++at_;
+        const int number = number_from<int>(peek().text).value_or(0);
+        if (number < semantics_of_old_query || number > semantics_newest)
+            fail(at_,
+                 concat("the SEMANTICS of a query must be from ", semantics_of_old_query, " to ", semantics_newest));
+        next();
     }
 
     // PostgreSQL's LIMIT, OFFSET and FETCH, in any order.
@@ -734,7 +749,7 @@ class Parser {
     // Our own clauses begin with words that are names to SQLite. They stay names wherever no such clause can be meant.
     bool sees_our_clause() {
         if (is_postgres_ && (peek().is_one_of(query_tail_words) || peek().kind == TokenKind::string)) return true;
-        if (may_lock_ && sees("FOR")) return true;
+        if ((may_lock_ && sees("FOR")) || sees_semantics()) return true;
         if (sees("ALLOW")) return sees("STALE", 1);
         if (sees("ASOF")) return sees_join(1);
         if (sees("OFFSET")) return peek(1).kind == TokenKind::number || peek(1).kind == TokenKind::parameter;

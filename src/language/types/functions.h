@@ -66,6 +66,7 @@ enum class Flows : std::uint8_t {
     since_7 = 7,
     since_8,
     since_9,
+    since_12 = 12,
     rounded = 100,  // in all CHECKs, and in flows since SEMANTICS 4, where it is correctly rounded
     never,
     clock,   // never: it reads the clock, which stands still during a query

@@ -49,6 +49,9 @@ constexpr Format retractions = Format::v11;
 // Format 11: masks.
 constexpr Format masked_names = Format::v11;  // the name of a masked stream stays reserved after its DROP or RENAME
 
+// Format 11: queries.
+constexpr Format corrected_queries = Format::v11;  // queries have SEMANTICS 12, and stored SQL can state its own
+
 // Format 11: retention.
 // A dead letter that stays does not keep its stream's journal.
 constexpr Format journal_passes_dead_letters = Format::v11;

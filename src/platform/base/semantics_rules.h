@@ -1,6 +1,6 @@
 // What each SEMANTICS has brought, by name. A flow or a CHECK stores the SEMANTICS that it was created with, and keeps
-// those rules in every later program. A query has the newest. Code compares a SEMANTICS with these names, and never
-// with a number:
+// those rules in every later program. A query has the newest, unless it states another. Code compares a SEMANTICS with
+// these names, and never with a number:
 //
 //     if (view.semantics >= since::some_rule) ...
 //
@@ -32,6 +32,8 @@ constexpr int failures_are_dead_letters = 12;
 constexpr int quiet_try_casts = 12;
 // A row with too many elements for json_each is left out, and does not stop its view.
 constexpr int oversized_elements_left_out = 12;
+// Division, %, ||, random() and a few more give the results that people mean (binder/typing/corrections.h).
+constexpr int corrected_results = 12;
 
 // A flow can read _value without a search (sql/flow_searches.h).
 constexpr int value_without_search = 11;
@@ -210,8 +212,9 @@ constexpr int semantics_newest = semantics_of_formats.back().semantics;
 constexpr int semantics_of_unstated_view = 1;   // of a stored view that names none
 constexpr int semantics_of_unstated_check = 2;  // the same for a CHECK
 constexpr int semantics_only_of_row_views = 6;
-// A refreshed view's query always runs by the newest rules, so a higher number would only keep older versions from
-// reading its definition.
+// Of a query that was stored before since::corrected_results, and the lowest that a query can state.
+constexpr int semantics_of_old_query = 11;
+// What a refreshed view stores if its query has those rules. A higher number would keep older versions from reading it.
 constexpr int semantics_of_refreshed_view = 8;
 
 constexpr int newest_semantics(Format in_force) {

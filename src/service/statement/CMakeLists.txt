@@ -1,6 +1,6 @@
 room(statement LEVEL 11 SOURCES
   copy_in.cc customers.cc dashboard_link.cc definitions.cc doubts.cc execute.cc freshness.cc groups.cc held_query.cc held_rows.cc
-  other_shards.cc plan.cc refresher.cc row_fate.cc schemas.cc stored_sql.cc visible.cc write_turns.cc
+  other_shards.cc outdated_sql.cc plan.cc refresher.cc row_fate.cc schemas.cc stored_sql.cc visible.cc write_turns.cc
   postgres_definitions.cc public_keys.cc
   detail/account.cc
   reading/gather.cc reading/placement.cc reading/plain_views.cc reading/query_health.cc reading/read.cc

@@ -27,6 +27,7 @@
 #include "statement/defining/type_changes.h"
 #include "statement/detail/run.h"
 #include "statement/freshness.h"
+#include "statement/outdated_sql.h"
 #include "statement/plans/pipeline.h"
 #include "statement/plans/retyping.h"
 #include "statement/plans/saved.h"
@@ -444,13 +445,12 @@ class Planner {
         if (stored == stored_by_key_.end()) return creating(object);
         if (const auto* alert = object.as<sql::ChangeAlert>()) {
             const sql::ChangeAlert& old = *stored->second->as<sql::ChangeAlert>();
-            return replacing(object,
-                             sql::is_same_query(stored_alert_query(context_, object.name), alert->query,
-                                                reading_of_queries(*present)) &&
-                                 old.each == alert->each && old.every_ms == alert->every_ms &&
-                                 old.for_ms == alert->for_ms && old.connection == alert->connection &&
-                                 old.form == alert->form,
-                             "alter");
+            const std::string query = stored_alert_query(context_, object.name);
+            return replacing_query(goal, rule_change(query, alert->query),
+                                   sql::is_same_query(query, alert->query, reading_of_queries(*present)) &&
+                                       old.each == alert->each && old.every_ms == alert->every_ms &&
+                                       old.for_ms == alert->for_ms && old.connection == alert->connection &&
+                                       old.form == alert->form);
         }
         const auto* connector = object.as<sql::ChangeConnector>();
         if (connector == nullptr)
@@ -479,6 +479,16 @@ class Planner {
     static std::vector<Proposal> replacing(const PipelineObject& object, bool is_same, const char* action) {
         if (is_same) return {};
         return {{action, sql::as_replacement(object.text)}};
+    }
+
+    // For a plain view or an alert. Only consent removes a SEMANTICS that the file does not mention.
+    std::vector<Proposal> replacing_query(Goal& goal, RuleChange rules, bool is_otherwise_same) const {
+        const bool stays = rules == RuleChange::omitted && !may_lose(goal.object->name);
+        std::vector<Proposal> proposals =
+            replacing(*goal.object, is_otherwise_same && (stays || rules == RuleChange::none), "alter");
+        if (stays && proposals.empty()) goal.notes = {std::string(keeps_semantics_note)};
+        if (stays && !proposals.empty()) proposals[0].loss = keeps_semantics_note;
+        return proposals;
     }
 
     // A plan adds the guard after its other steps, and never removes it.
@@ -578,7 +588,8 @@ class Planner {
         TRY(check_meaning(apply::plain_view_kind_name, view.name, {wanted.query, wanted.columns}));
         const bool is_same =
             sql::is_same_query(view.sql, wanted.query, reading_of_queries(present)) && view.columns == wanted.columns;
-        std::vector<Proposal> proposals = replacing(*goal.object, is_same || !wanted.fields_of.empty(), "alter");
+        std::vector<Proposal> proposals =
+            replacing_query(goal, rule_change(view.sql, wanted.query), is_same || !wanted.fields_of.empty());
         if (proposals.empty()) return proposals;
         // Later steps replace the materialized views that have a copy of it.
         proposals.push_back(proposals[0]);
@@ -764,7 +775,7 @@ Result<std::vector<PlanStep>> make_plan(const Context& context, const auth::Call
     TRY(with_trial(context, [&](const Context& tried, catalog::Trial& trial) {
         steps = Planner(context, tried, trial, caller, request).run(listed);
         if (!steps) return;
-        add_saved_steps(context, tried, caller, saved, steps.value());
+        add_saved_steps(context, tried, caller, request, saved, steps.value());
         note_stored_sql(context, tried, steps.value());
     }));
     return steps;

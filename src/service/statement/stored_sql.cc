@@ -11,6 +11,7 @@
 #include "sql/script.h"
 #include "statement/doubts.h"
 #include "statement/freshness.h"
+#include "statement/outdated_sql.h"
 #include "statement/plans/sql_check.h"
 #include "syntax/stale_clause.h"
 
@@ -97,9 +98,17 @@ Result<Warnings> doubts_of_checks(SqlCheck& check, const std::string& parameters
 }  // namespace
 
 Status check_storable(const Context& context, const std::string& text) {
+    const Format format = context.catalog.snapshot()->format;
     for (const sql::ScriptStatement& statement : sql::statements_of(text))
         if (syntax::ends_with_allow_stale(statement.text))
-            return require_format(context.catalog.snapshot()->format, since::stored_allow_stale, "storing ALLOW STALE");
+            TRY(require_format(format, since::stored_allow_stale, "storing ALLOW STALE"));
+    for (sql::Token token = syntax::next_token(text, 0); token.kind != sql::TokenKind::end;) {
+        const sql::Token word = std::exchange(token, syntax::next_token(text, token.end()));
+        if (word.is_word("SEMANTICS") && token.kind == sql::TokenKind::number)
+            TRY(require_format(format, since::corrected_queries, "storing a query with SEMANTICS"));
+        if (word.is_word("weir_random"))
+            TRY(require_format(format, since::corrected_queries, "storing PostgreSQL's random()"));
+    }
     return {};
 }
 
@@ -139,6 +148,13 @@ Result<catalog::Changed> save_sql(const Context& context, const apply::CatalogKi
         const std::string where = title_of(next, text);
         const auto [same, version] = old.version_like(text.bound);
         const std::optional<sql::Drift> drift = same != nullptr ? check.relations.drift(*version) : std::nullopt;
+        text.bound.has_old_rules =
+            check.definitions().format < since::corrected_queries || (same != nullptr && same->bound.has_old_rules);
+        if (same != nullptr && rule_change(same->bound.sql, text.bound.sql) == RuleChange::omitted)
+            warnings.emplace_back(WarningCode::flow_behavior,
+                                  concat(where,
+                                         " ended with SEMANTICS 11, and now has the new rules, so its results "
+                                         "can change. To keep them, add that clause again"));
         if (same != nullptr) {
             as_before.texts[i].bound.sql = same->bound.sql;
             text.bound.tables = version->tables;
@@ -184,11 +200,17 @@ SqlReview review_sql(const Context& context) {
     SqlCheck check(context);
     SqlReview review;
     for (apply::StoredSql& object : apply::StoredSql::all(check.objects())) {
-        if (check.complete(object)) review.rebindings.push_back(object.rebinding());
-        for (const apply::StoredText& text : object.texts)
-            if (const Status works = check.works(text.bound); !works)
+        const bool is_completed = check.complete(object);
+        const bool is_settled =
+            check.definitions().format >= since::corrected_queries && settle_semantics(object, check.relations);
+        if (is_completed || is_settled) review.rebindings.push_back(object.rebinding());
+        for (const apply::StoredText& text : object.texts) {
+            Status works = check.works(text.bound);
+            if (works) works = check_not_refused(text.bound, check.relations);
+            if (!works)
                 review.faults.try_emplace(object.title(),
                                           concat(title_of(object, text), " fails: ", works.error().detail));
+        }
     }
     return review;
 }
@@ -207,7 +229,7 @@ std::uint32_t review_checksum(const Context& context) {
     for (const auto& view : present->views)
         checksum = crc32c(checksum, view.value->statement);
     const std::size_t names = cluster::is_sharded(context.shards) ? context.shards->directory()->names.size() : 0;
-    return crc32c(checksum, std::to_string(names));
+    return crc32c(checksum, concat(names, ' ', format_text(present->format)));
 }
 
 }  // namespace weir::statement

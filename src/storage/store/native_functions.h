@@ -41,6 +41,8 @@ Value value_of_piece(const record::JsonPiece& piece, std::string& scratch);
 // `text LIKE pattern` in a query. Empty: the pattern is too long.
 std::function<bool(std::string_view text)> like_matcher(std::string_view pattern);
 
+Value group_key_of(const Value& member);  // weir_group_key()
+
 std::int64_t length_of(std::string_view text);  // length(): in characters
 
 enum class Rank : std::uint8_t { continuous, discrete, discrete_real };

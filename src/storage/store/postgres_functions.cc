@@ -1,4 +1,4 @@
-// What only the queries of the PostgreSQL port call. A span is an interval that may have months, in the text of
+// What the queries of the PostgreSQL port call. A span is an interval that may have months, in the text of
 // record/calendar_interval.h.
 //
 //   weir_span(months, ms), weir_age(later, earlier)    make one

@@ -4,6 +4,10 @@
 //   weir_integer(x)           that, rounded
 //   weir_decimal(x [, digits]) that as a REAL, but an integer beyond 2^53 stays one
 //   weir_boolean(x)           1 or 0 from a number or from 'true', 'f', 'yes', 'off' and their like
+//   weir_truth(x)             1 or 0 for the texts of true, false, 1 and 0, else x
+//   weir_group_key(x)         the number of which a text is the shortest spelling, else x
+//   weir_remainder(x, y)      x % y, with the fractions of REALs
+//   weir_random()             a REAL from 0 to below 1
 //   weir_json_order(x)        the number that a text says, else x: what JSON values are sorted by
 //   weir_json_key(x)          a text that sorts as the number that x says, else as x, and that holds x
 //   weir_json_value(key)      that x
@@ -21,6 +25,7 @@
 #include "syntax/tokens.h"
 
 #include <algorithm>
+#include <array>
 #include <bit>
 #include <charconv>
 #include <cmath>
@@ -50,6 +55,34 @@ void cast_to_boolean(sqlite3_context* context, int, sqlite3_value** arguments) {
     for (const std::string_view word : {"false", "f", "no", "n", "off", "0"})
         if (syntax::same_word(unquoted(value.text), word)) return sqlite3_result_int(context, 0);
     warn(context, ValueWarnings::Kind::boolean, value.text);
+}
+
+void truth_of_member(sqlite3_context* context, int, sqlite3_value** arguments) {
+    const Value value = value_of(arguments[0]);
+    const std::string_view word = value.type == ValueType::text ? unquoted(value.text) : "";
+    if (syntax::same_word(word, "true") || word == "1") return sqlite3_result_int(context, 1);
+    if (syntax::same_word(word, "false") || word == "0") return sqlite3_result_int(context, 0);
+    sqlite3_result_value(context, arguments[0]);
+}
+
+void member_group_key(sqlite3_context* context, int, sqlite3_value** arguments) {
+    const Value key = group_key_of(value_of(arguments[0]));
+    if (key.is_number()) return set_result(context, key);
+    sqlite3_result_value(context, arguments[0]);
+}
+
+void remainder_with_fraction(sqlite3_context* context, int, sqlite3_value** arguments) {
+    const Value a = number_argument(context, arguments[0]), b = number_argument(context, arguments[1]);
+    if (!a.is_number() || !b.is_number() || b.as_double() == 0) return;
+    if (a.type == ValueType::integer && b.type == ValueType::integer)
+        return sqlite3_result_int64(context, b.integer == -1 ? 0 : a.integer % b.integer);
+    sqlite3_result_double(context, std::fmod(a.as_double(), b.as_double()) + 0.0);  // never -0.0
+}
+
+void random_fraction(sqlite3_context* context, int, sqlite3_value**) {
+    std::uint64_t bits = 0;
+    sqlite3_randomness(sizeof bits, &bits);
+    sqlite3_result_double(context, static_cast<double>(bits >> 11) * 0x1p-53);
 }
 
 void json_order(sqlite3_context* context, int, sqlite3_value** arguments) {
@@ -181,14 +214,19 @@ Value number_argument(sqlite3_context* context, sqlite3_value* argument) {
 
 Status register_value_functions(sqlite3* db, ValueWarnings* warnings) {
     constexpr ScalarFunction functions[] = {
-        {"greatest", -1, extreme_argument<1>},  {"least", -1, extreme_argument<-1>},
-        {"round", 1, round_to_digits},          {"round", 2, round_to_digits},
-        {"weir_boolean", 1, cast_to_boolean},   {"weir_integer", 1, cast_to_integer},
-        {"weir_json_like", 2, json_like_other}, {"weir_json_order", 1, json_order},
-        {"weir_number", 1, cast_to_number},     {"weir_decimal", 1, cast_to_decimal},
-        {"weir_decimal", 2, cast_to_decimal},   {"weir_json_key", 1, json_key},
-        {"weir_json_value", 1, json_key_value},
+        {"greatest", -1, extreme_argument<1>},   {"least", -1, extreme_argument<-1>},
+        {"round", 1, round_to_digits},           {"round", 2, round_to_digits},
+        {"weir_boolean", 1, cast_to_boolean},    {"weir_integer", 1, cast_to_integer},
+        {"weir_json_like", 2, json_like_other},  {"weir_json_order", 1, json_order},
+        {"weir_number", 1, cast_to_number},      {"weir_decimal", 1, cast_to_decimal},
+        {"weir_decimal", 2, cast_to_decimal},    {"weir_json_key", 1, json_key},
+        {"weir_json_value", 1, json_key_value},  {"weir_truth", 1, truth_of_member},
+        {"weir_group_key", 1, member_group_key}, {"weir_remainder", 2, remainder_with_fraction},
     };
+    TRY(status_of(db,
+                  sqlite3_create_function_v2(db, "weir_random", 0, SQLITE_UTF8 | SQLITE_INNOCUOUS, nullptr,
+                                             random_fraction, nullptr, nullptr, nullptr),
+                  "register function"));
     TRY(status_of(db, sqlite3_create_collation(db, "weir_numbers", SQLITE_UTF8, nullptr, collate_numbers),
                   "register collation"));
     return register_scalars(db, functions, warnings);
@@ -197,6 +235,21 @@ Status register_value_functions(sqlite3* db, ValueWarnings* warnings) {
 }  // namespace weir::store::detail
 
 namespace weir::store {
+
+// Different texts never get one key, because each number has one shortest spelling.
+Value group_key_of(const Value& member) {
+    if (member.type != ValueType::text) return member;
+    const Value number = detail::said_number(member.text);
+    if (!number.is_number()) return member;
+    std::array<char, 32> digits{};
+    char *const begin = digits.data(), *const end = begin + digits.size();
+    const bool is_integer = number.type == ValueType::integer;
+    // A whole REAL equals an integer, which has its own spelling.
+    if (!is_integer && number.real == std::floor(number.real)) return member;
+    const std::to_chars_result written = is_integer ? std::to_chars(begin, end, number.integer)
+                                                    : std::to_chars(begin, end, number.real, std::chars_format::fixed);
+    return written.ec == std::errc() && std::string_view(begin, written.ptr) == member.text ? number : member;
+}
 
 Value value_of_json_key(std::string_view key) {
     if (key.starts_with('n')) key.remove_prefix(std::min(key.size(), 1 + 2 * detail::key_word_size));

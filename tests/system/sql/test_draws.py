@@ -61,7 +61,7 @@ def test_draws_are_made_once_for_a_row() -> None:
         load(server)
         for table in ("events", "users"):
             for query in QUERIES + OF_OUR_DIALECT:
-                assert server.sql(query.format(r="abs(random() % 100)", t=table)) == [[1]], (table, query)
+                assert server.sql(query.format(r="CAST(random() * 100 AS INTEGER)", t=table)) == [[1]], (table, query)
             for query in QUERIES + OF_THE_PORT:
                 found = session.execute(query.format(r="floor(random() * 100)", t=table)).fetchall()
                 assert found == [(True,)], (table, query)
@@ -70,9 +70,9 @@ def test_draws_are_made_once_for_a_row() -> None:
 def test_draws_keep_names_stars_and_parameters() -> None:
     with PostgresServer() as server:
         load(server)
-        query = "SELECT *, random() % 1, ? + random() % 1 AS r FROM two WHERE r = ? ORDER BY n"
+        query = "SELECT *, floor(random()), ? + floor(random()) AS r FROM two WHERE r = ? ORDER BY n"
         answer = json.loads(server.sql_answer(query, params=[7, 7])[2])
-        assert [column["name"] for column in answer["columns"]] == ["n", "random() % 1", "r"]
+        assert [column["name"] for column in answer["columns"]] == ["n", "floor(random())", "r"]
         assert answer["rows"] == [[1, 0, 7], [2, 0, 7]]
         many = ", ".join(f"random() AS r{i}" for i in range(20))
         assert server.sql(f"SELECT min(r19) > 0 FROM (SELECT {many} FROM users WHERE r19 > 0 GROUP BY id)") == [[1]]
@@ -83,7 +83,7 @@ def test_draws_keep_names_stars_and_parameters() -> None:
 def test_draws_split_rows_in_an_insert_and_through_a_view() -> None:
     with PostgresServer() as server:
         load(server)
-        server.sql("CREATE VIEW drawn AS SELECT id, abs(random() % 3) AS r FROM users")
+        server.sql("CREATE VIEW drawn AS SELECT id, CAST(random() * 3 AS INTEGER) AS r FROM users")
         server.sql("CREATE TABLE split (id INTEGER PRIMARY KEY, r INTEGER, part INTEGER)")
         server.sql("INSERT INTO split SELECT id, r, CASE WHEN r = 0 THEN 0 WHEN r = 1 THEN 1 ELSE 2 END FROM drawn")
         assert server.sql("SELECT count(*), sum(r = part), count(DISTINCT part) FROM split") == [[ROWS, ROWS, 3]]

@@ -189,6 +189,11 @@ std::optional<Vector> apply_unary(Operation operation, const Vector& a, const Se
             out.codes[row] = a.codes[row] == 0 ? true_code : false_code;
         return out;
     }
+    if (operation == Operation::group_key) {
+        Vector out;
+        out.codes = map_pairs(a, a, rows, [&](Code x, Code) { return out.append(store::group_key_of(a.entry(x))); });
+        return out;
+    }
     if (operation == Operation::length) {
         if (!a.holds_only(ValueType::text)) return std::nullopt;
         return map_to_numbers<true>(a, a, rows,

@@ -85,6 +85,8 @@ class BlockGrouping {
     BlockGrouping(const TermEvaluator& evaluator, std::size_t partitions, Block& block, BlockQueue& queue)
         : evaluator_(evaluator), scan_(evaluator.scan()), block_(block), queue_(queue) {
         out_.partitions = partitions;
+        for (const GroupedOutput& output : scan_.outputs)
+            if (output.kind == GroupedOutput::Kind::key) are_member_keys_.push_back(output.is_member_key);
     }
 
     Status run() {
@@ -140,18 +142,22 @@ class BlockGrouping {
             slots.partitions.resize(slots.starts[partition + 1], static_cast<std::uint8_t>(partition));
     }
 
-    // SQL puts 1.0 into the group of 1, so final keys have integers where they can.
+    // SQL puts 1.0 into the group of 1, and so does a member's "1". So final keys have integers where they can.
     PartialKey encode_key(const std::vector<const Vector*>& parts, Code row, std::string& out) const {
         const std::size_t begin = out.size();
-        bool was_real = false;
-        for (const Vector* part : parts) {
-            store::Value value = part->at(row);
-            if (scan_.mode == sql::PushedScan::Mode::groups && make_whole(value)) was_real = true;
+        bool was_respelled = false;
+        for (std::size_t i = 0; i < parts.size(); ++i) {
+            store::Value value = parts[i]->at(row);
+            if (are_member_keys_[i] && value.type == store::ValueType::text) {
+                value = store::group_key_of(value);
+                was_respelled = was_respelled || value.is_number();
+            }
+            if (scan_.mode == sql::PushedScan::Mode::groups && make_whole(value)) was_respelled = true;
             append_key_value(out, value);
         }
         PartialKey key{record::fingerprint({evaluator_.seed()}, std::string_view(out).substr(begin)).hi,
                        static_cast<std::uint32_t>(out.size() - begin)};
-        for (std::size_t i = 0; was_real && i < parts.size(); ++i)
+        for (std::size_t i = 0; was_respelled && i < parts.size(); ++i)
             append_key_value(out, parts[i]->at(row));
         key.first_bytes = static_cast<std::uint32_t>(out.size() - begin - key.bytes);
         return key;
@@ -384,6 +390,7 @@ class BlockGrouping {
 
     const TermEvaluator& evaluator_;
     const sql::PushedScan& scan_;
+    std::vector<bool> are_member_keys_;  // by part of the key
     Block& block_;
     BlockQueue& queue_;
     PartialGroups out_;

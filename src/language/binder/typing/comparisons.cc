@@ -66,6 +66,7 @@ class Comparisons {
     explicit Comparisons(TypedTree& typed) : typed_(typed) {}
 
     void step(Node& node) {
+        tests_truth_ = node.is(Op::is) && is_truth_word(*node.args[1]);
         if (node.kind == Kind::call) call(node);
         if (node.kind == Kind::choice && node.has_subject) subject(node);
         if (is_sum(node) && !node.has_given_type) sum(node);
@@ -500,7 +501,10 @@ class Comparisons {
                 typed_.warn(WarningCode::mixed_types,
                             "-> gives JSON, in which text has quotes; use ->> to compare with text");
             if (meets_plain_text && !orders && !first.empty()) warn_of_json_column(*value, "equals the text", first);
-            if (sides.has_truth) {
+            if (sides.has_truth && !orders && !tests_truth_ &&
+                typed_.corrects("a member equals true if it is any number but 0, or a word such as 'yes'")) {
+                convert(*value, "weir_truth($1)");
+            } else if (sides.has_truth) {
                 convert(*value, keeps_numbers ? "iif(typeof($1) IN ('integer', 'real'), $1, weir_boolean($1))"
                                               : "weir_boolean($1)");
             } else if (orders && !sides.has_number && (!words.empty() || sides.json.size() > 1 || !texts.empty())) {
@@ -532,6 +536,7 @@ class Comparisons {
     }
 
     TypedTree& typed_;
+    bool tests_truth_ = false;  // the present node is IS TRUE or IS FALSE
 };
 
 }  // namespace

@@ -4,6 +4,7 @@
 #include "base/semantics_rules.h"
 #include "binder/aggregates.h"
 #include "binder/tokens.h"
+#include "binder/typing/corrections.h"
 #include "binder/typing/decimals.h"
 #include "binder/typing/early_rules.h"
 #include "binder/typing/equality.h"
@@ -27,7 +28,7 @@ namespace weir::sql::binder {
 namespace {
 
 constexpr TypeSet shown_text = of::text | of::computed;
-constexpr TypeSet read_number = of::number | of::computed;
+constexpr TypeSet read_number = of::number | of::computed | of::fractional;
 
 void days_to_interval(TypedTree& typed, Node& value) {
     if (typed.semantics() >= since::lasting_days && value.type.has(of::days) && value.type.is(of::number))
@@ -46,10 +47,11 @@ class Conversions {
                     summed_products_.insert(at);
         }
         if (node.calls({"weir_timestamp"}) && !node.args.empty() && node.args[0]->calls({"avg"}))
-            typed_.keep_unconverted(*node.args[0]);  // and so without a warning
+            typed_.keep_unconverted(*node.args[0]);  // it is a time by every SEMANTICS
     }
 
     void step(Node& node) {
+        read_compact_dates(typed_, node);
         check_operands(typed_, node);
         convert_microseconds(typed_, node);
         convert_decimals(typed_, node);
@@ -61,6 +63,7 @@ class Conversions {
         if (binding_of(node) <= Binding::negation)
             for (Node* operand : node.args)
                 convert_condition(typed_, *operand);
+        correct_operation(typed_, node);
         if (!typed_.is_early()) node.type = infer(typed_, node);
     }
 
@@ -126,8 +129,10 @@ class Conversions {
         if (node.text == "nullif" && node.args.size() == 2) equate_members(node.args);
         const Nodes args = node.args;
         const TypeSet first = args[0]->type;
-        if (node.written != nullptr ? node.written->is_distinct : node.source.starts_with("count(DISTINCT"))
+        if (node.written != nullptr ? node.written->is_distinct : node.source.starts_with("count(DISTINCT")) {
             group_by_value(typed_, *args[0]);
+            if (node.text == "count") group_members(typed_, *args[0]);
+        }
         for (std::size_t i = 0; i < args.size(); ++i) {
             const types::Takes today = function->parameters.at(i);
             argument(node, i, typed_.is_early() ? early::takes(node, today) : today, function->kind);
@@ -187,9 +192,8 @@ class Conversions {
     }
 
     void warn_of_times(Node& node, TypeSet first) {
-        if (node.text == "avg" && first.is_pure_time() && !node.type.is(of::stamp) && node.converted_in == 0)
-            typed_.warn(WarningCode::mixed_types,
-                        "avg() of times is a number of milliseconds; for a time, write avg(ts)::timestamp");
+        if (node.text == "avg" && first.is(of::stamp) && !node.type.is(of::stamp) && node.converted_in == 0)
+            typed_.corrects("avg() of times is a number");
         if (node.text == "bucket" && first.measure() == Measure::duration)
             typed_.warn(
                 WarningCode::mixed_types,
@@ -342,9 +346,6 @@ class Conversions {
     void arithmetic(const Node& node, const Nodes& operands) {
         for (Node* operand : operands) {
             if (node.is(Op::divide)) promote(typed_, *operand);
-            if (operand->is(Op::concat) && operand->parentheses == 0 && !node.is(Op::negate))
-                typed_.warn(WarningCode::misleading_syntax,
-                            "|| is computed before + - * and /; write (a * 100) || '%'");
             if (is_sum(node)) continue;
             check_number(*operand);
             to_number(*operand, summed_products_.contains(&node));

@@ -101,6 +101,12 @@ void group_by_value(TypedTree& typed, Node& value) {
         typed.apply(value, "json_canonical($1)", value.type);
 }
 
+void group_members(TypedTree& typed, Node& value) {
+    if (value.type.has(of::any) && !value.calls({"weir_group_key"}) &&
+        typed.corrects("a member that is 9 in some events and \"9\" in others has two groups"))
+        typed.apply(value, "weir_group_key($1)", value.type);
+}
+
 bool is_stored_json(const Node* value, TypeSet type) {
     return type.is(of::json) && (!type.has(of::computed) || (value != nullptr && value->is(Op::member)));
 }

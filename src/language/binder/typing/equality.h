@@ -11,6 +11,8 @@ namespace weir::sql::binder {
 
 // Converts a JSON value that is grouped or counted as distinct. Other types stay as they are.
 void group_by_value(TypedTree& typed, Node& value);
+// The same for a member: a number and the text that is its shortest spelling are one value.
+void group_members(TypedTree& typed, Node& value);
 // Says whether DISTINCT and UNION respell a column. JSON that a function builds keeps the order of its members.
 bool is_stored_json(const Node* value, TypeSet type);
 // Converts the sides of an equality if they are JSON documents. Returns false if they are not.

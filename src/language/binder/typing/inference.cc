@@ -32,7 +32,8 @@ constexpr auto named_sets = std::to_array<std::pair<std::string_view, TypeSet>>(
     {"ANY", of::any},
     {some_json, of::any},
     {some_time, of::instant | of::timely | of::unsure},
-    {some_number, of::number | of::computed},
+    {some_number, of::number | of::computed | of::fractional},
+    {some_total, of::integer | of::computed | of::fractional},
     {some_text, of::text | of::computed},
     {some_uuid, of::text | of::uuid},
     {some_date, of::date | of::computed},
@@ -50,8 +51,13 @@ constexpr TypeSet whole_numbers = of::integer | of::boolean | of::stamp | of::in
 TypeSet numeric(const Nodes& operands) {
     const auto is_whole = [](const Node* operand) { return operand->type.is(whole_numbers); };
     const auto is_real = [](const Node* operand) { return operand->type.is(of::real); };
-    if (std::ranges::all_of(operands, is_whole)) return of::integer;
-    return std::ranges::any_of(operands, is_real) ? of::real : of::number;
+    TypeSet mark;
+    for (const Node* operand : operands)
+        mark = mark | (operand->type & of::fractional);
+    if (std::ranges::all_of(operands, is_whole)) return of::integer | mark;
+    if (std::ranges::any_of(operands, [](const Node* operand) { return operand->type.is_surely_real(); }))
+        return of::real;
+    return (std::ranges::any_of(operands, is_real) ? of::real : of::number) | mark;
 }
 
 TypeSet number_type(const Node& literal) {
@@ -68,7 +74,7 @@ TypeSet sum_type(const TypedTree& typed, const Node& node) {
         all = all | values.emplace_back(term.value)->type;
     if (sum.measure == Measure::time) return all.has(of::interval) ? of::timestamp : of::instant | of::timely;
     if (sum.measure == Measure::date) return of::date;
-    if (sum.measure == Measure::duration) return of::interval | (all & (of::real | of::stated));
+    if (sum.measure == Measure::duration) return of::interval | (all & (of::real | of::stated | of::fractional));
     return numeric(values) | (all & (of::scaled | of::days));
 }
 
@@ -90,7 +96,10 @@ TypeSet product_type(const Node& node) {
 
 TypeSet signed_type(TypeSet type) {
     if (type.measure() == Measure::duration) return type;
-    return (type.is(whole_numbers) ? of::integer : type.is(of::real) ? of::real : of::number) | (type & of::days);
+    return (type.is(whole_numbers) ? of::integer
+            : type.is(of::real)    ? of::real
+                                   : of::number) |
+           (type & (of::days | of::fractional));
 }
 
 TypeSet cast_type(const Node& node) {
@@ -117,8 +126,12 @@ TypeSet call_type(const TypedTree& typed, const Node& node) {
         return of::real | of::wide;
     if (node.calls({"date_part", "weir_duration_part"}) && !node.args.empty() && node.args[0]->kind == Kind::string) {
         const std::optional<record::TimeField> field = record::time_field(node.args[0]->text);
-        return field == record::TimeField::epoch || field == record::TimeField::second ? of::real : of::integer;
+        return field == record::TimeField::epoch || field == record::TimeField::second ? of::real | of::fractional
+                                                                                       : of::integer;
     }
+    if (node.text == "random") return of::integer;  // SQLite's own, which only an old SEMANTICS calls
+    if (node.text == "unixepoch" && (typed.is_query() || typed.semantics() >= since::corrected_results))
+        return of::integer;
     if (node.text == "weir_time") return of::stamp;
     if (node.text == "weir_uuid") return of::text | of::uuid;
     if (node.text == "weir_local") return of::timestamp | of::local;
@@ -133,12 +146,14 @@ TypeSet call_type(const TypedTree& typed, const Node& node) {
         case types::Rule::first:
             return common_type({node.args[0]});
         case types::Rule::number:
-            return signed_type(first.is_time() ? of::number : first);
+            return signed_type(first.is_time() ? of::number : first) |
+                   (node.text == "sum" && !first.is_surely_real() ? of::fractional : TypeSet{});
         case types::Rule::numeric:
             return of::number;
         case types::Rule::mean:
-            // In a query, avg() of times has been a REAL since the first release.
-            if (first.is(of::stamp) && !(node.text == "avg" && typed.is_query())) return of::timestamp;
+            if (first.is(of::stamp) &&
+                (node.text != "avg" || !typed.is_query() || typed.semantics() >= since::corrected_results))
+                return of::timestamp;
             return first.measure() == Measure::duration ? of::interval | of::real : of::real | (first & of::days);
     }
     return of::unknown;
@@ -197,7 +212,7 @@ std::string_view fixed_name_of(TypeSet set) {
     if (set.is_json()) return some_json;
     if (set.is(of::boolean)) return either("BOOLEAN", some_condition);
     if (set.has(of::days) && (set.is(of::integer) || set.is(of::real))) return set.is(of::real) ? real_days : some_days;
-    if (set.is(of::integer | of::boolean)) return "INTEGER";
+    if (set.is(of::integer | of::boolean)) return set.has(of::fractional) ? some_total : "INTEGER";
     if (set.is(of::real) && !set.has(of::wide)) return "REAL";
     if (set.is_number() || set.is(of::instant)) return some_number;
     if (set.is_text() && set.has(of::uuid)) return some_uuid;

@@ -6,7 +6,6 @@
 #include "binder/typing/inference.h"
 #include "binder/typing/units.h"
 #include "record/exact_number.h"
-#include "record/json_syntax.h"
 #include "record/time.h"
 #include "types/functions.h"
 
@@ -314,25 +313,12 @@ class Check {
         if (so_far == stamp) check_time_sum(typed_, terms);
     }
 
-    static bool joins_documents(const Node& node) {
-        const auto is_stored = [](const Node* side) { return side->type.is(of::json); };
-        const auto is_written = [](const Node* side) {
-            return side->kind == Kind::string && side->text.find_first_of("{[") < 2 && record::is_json(side->text);
-        };
-        const Node *left = node.args[0], *right = node.args[1];
-        return is_stored(left) ? is_stored(right) || is_written(right) : is_written(left) && is_stored(right);
-    }
-
     void binary(const Node& node) {
         const auto check = [&](Operation operation, std::string_view sign) {
             computed(operation, family_of(node.args[0]->type), sign, family_of(node.args[1]->type));
         };
         if (node.op == Op::multiply) return check(multiply, "*");
         if (is_product(node)) return check(divide, node.op == Op::divide ? "/" : "%");
-        if (node.op == Op::concat && joins_documents(node))
-            return doubt(
-                "|| joins the texts of two JSON documents, and the result is no document; to merge them, write "
-                "json_patch(a, b)");
         if (node.op == Op::concat) return check(as_text, "||");
         if (is_condition(node)) return check(as_text, "a pattern match");
         check(bits, "a bitwise operator");

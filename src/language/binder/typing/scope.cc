@@ -15,6 +15,10 @@ using Path = std::span<const syntax::Name>;
 
 constexpr std::string_view event_column = "payload";
 
+bool holds_times(const Column& column) {
+    return column.type.is(of::stamp) || column.type.is(of::microseconds);
+}
+
 class Resolver {
   public:
     Resolver(TypedTree& typed, const Scope& scope, Node& reference, bool reads_members)
@@ -172,6 +176,8 @@ Source source_of(const TableShape& shape) {
         if (source.columns.size() <= shape.buckets.size())
             source.columns.back().bucket = shape.buckets[source.columns.size() - 1];
         source.columns.back().is_event_time = source.is_stream && same_word(name, shape.event_time);
+        source.columns.back().is_other_time =
+            source.is_stream && !same_word(name, shape.event_time) && name != "_append_time";
         if (source.is_stream && same_word(name, event_column)) source.columns.back().stream = shape.name;
         if (source.columns.size() <= shape.fields.size() && shape.fields[source.columns.size() - 1].reads_bare_value)
             source.columns.back().bare_column = Member{shape.name, name};
@@ -180,6 +186,13 @@ Source source_of(const TableShape& shape) {
     for (const std::string& name : shape.key)
         source.keys[0].push_back(static_cast<std::size_t>(source.find(name) - source.columns.data()));
     return source;
+}
+
+bool Scope::orders_by_other_time() const {
+    if (sources.empty() || sources.front().is_stream) return false;
+    const std::vector<Column>& columns = sources.front().columns;
+    const auto time = std::ranges::find_if(columns, holds_times);
+    return time != columns.end() && time->is_other_time && std::ranges::none_of(columns, &Column::is_event_time);
 }
 
 std::string Scope::event_order() const {
@@ -199,11 +212,10 @@ std::string Scope::event_order() const {
         const std::string_view rank = first.find(arrival_rank_column) != nullptr ? arrival_rank_column : "_partition";
         return concat(time, ", ", of, rank, ", ", of, "_offset");
     }
-    const auto is_time = [](const Column& one) { return one.type.is(of::stamp) || one.type.is(of::microseconds); };
-    const auto time = std::ranges::find_if(first.columns, is_time);
+    const auto time = std::ranges::find_if(first.columns, holds_times);
     if (time == first.columns.end()) return {};
     const auto event = std::ranges::find_if(first.columns, &Column::is_event_time);
-    const bool goes_first = event != first.columns.end() && event != time && is_time(*event);
+    const bool goes_first = event != first.columns.end() && event != time && holds_times(*event);
     return concat(goes_first ? concat(of, quoted_name(event->name), ", ") : "", of, quoted_name(time->name));
 }
 

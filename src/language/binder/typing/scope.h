@@ -27,6 +27,7 @@ struct Column {
     const Member* stored_text = nullptr;     // of a subquery: the stored TEXT column that it shows
     std::optional<Member> bare_column = {};  // the stream's column, if that reads a bare value
     bool is_event_time = false;              // of a stream, or of the stream that a subquery reads first
+    bool is_other_time = false;              // it comes from the events of a stream, but not from their time
 };
 
 // Each entry lists the positions of some columns whose values decide those of all others, as a table's key does. An
@@ -71,6 +72,7 @@ struct Scope {
 
     // "key, key": what orders the rows of the first table in time. Empty: nothing does.
     std::string event_order() const;
+    bool orders_by_other_time() const;  // that order is by a subquery's TIMESTAMP that is not the events' time
 };
 
 // Returns the names among the items that can only mean the alias of an earlier item.

@@ -238,6 +238,12 @@ void TypedTree::make_literal(Node& parameter, const Argument& given) {
     parameter.source = texts_.emplace_back(is_time ? quote_string(given.text) : concat("?", parameter.written->number));
 }
 
+bool TypedTree::corrects(std::string_view old_result) {
+    if (semantics_ >= since::corrected_results) return true;
+    if (std::ranges::count(old_results_, old_result) == 0) old_results_.emplace_back(old_result);
+    return false;
+}
+
 void TypedTree::warn_of_value(const Node& value, WarningCode code, std::string text) {
     if (!has_room(warnings_, code)) return;  // the search for a guard reads the whole tree
     const Guard guard = value.written == nullptr ? Guard::none : guard_of(tree_, arguments_, *value.written);

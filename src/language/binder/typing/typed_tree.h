@@ -64,6 +64,7 @@ struct Node {
     TimeBucket bucket = {};               // of a column
     const Member* stored_text = nullptr;  // of a column: the TEXT column of a table that it shows
     bool is_event_time = false;           // of a column: see Column
+    bool is_other_time = false;           // the same
 
     std::string_view source = {};
     std::vector<Hole> holes = {};
@@ -89,6 +90,10 @@ class TypedTree {
 
     const syntax::Tree& tree() const { return tree_; }
     int semantics() const { return semantics_; }
+    void set_semantics(int semantics) { semantics_ = semantics; }
+    // Whether since::corrected_results applies. If not, it notes that the statement keeps this old result.
+    bool corrects(std::string_view old_result);
+    const std::vector<std::string>& old_results() const { return old_results_; }
     bool is_early() const { return semantics_ < since::typed_expressions; }  // early_rules.h applies
     bool is_query() const { return is_query_; }
     const std::string& zone() const { return zone_; }  // of a query; empty: UTC
@@ -155,7 +160,7 @@ class TypedTree {
     void make_literal(Node& parameter, const Argument& given);
 
     const syntax::Tree& tree_;
-    const int semantics_;
+    int semantics_;
     const bool is_query_;
     const std::span<const Argument> arguments_;
     std::string zone_;
@@ -165,6 +170,7 @@ class TypedTree {
     bool numbers_parameters_ = false;
     std::optional<Error> fault_;
     Warnings warnings_, doubts_in_change_;
+    std::vector<std::string> old_results_;
 };
 
 Binding binding_of(const Node& node);

@@ -68,7 +68,7 @@ constexpr Call calls[] = {
     {"json_agg", ".", Type::json, "nullif(json_agg($0)$>, '[]')"},
     {"jsonb_agg", ".", Type::jsonb, "nullif(json_agg($0)$>, '[]')"},
     {"json_object_agg", "t.", Type::json, "nullif(json_group_object($0)$>, '{}')"},
-    {"jsonb_object_agg", "t.", Type::jsonb, "nullif(json_group_object($0)$>, '{}')"},
+    {"jsonb_object_agg", "t.", Type::jsonb, "json(weir_json_concat(nullif(json_group_object($0)$>, '{}'), '{}'))"},
     {"json_build_object", "|.*", Type::json, "json_object($0)"},
     {"jsonb_build_object", "|.*", Type::jsonb, "json_object($0)"},
     {"json_build_array", "|.*", Type::json, "json_array($0)"},
@@ -386,8 +386,7 @@ std::optional<Value> Translator::listed_call(const Expr& expr, Values& args, Sco
     if (expr.text == "random" && args.empty()) {
         if (draws_.empty()) draws_ = sql::draw_numbers(tree_);
         const std::size_t draw = draws_.try_emplace(expr.token, expr.token).first->second;  // FROM has no such node
-        return made(concat("(abs(ifnull(random(), ", draw, ") % 9007199254740992) / 9007199254740992.0)"),
-                    Type::float8);
+        return made(concat("ifnull(weir_random(), ", draw, ")"), Type::float8);
     }
     for (const Call& known : calls) {
         const auto wanted = has_word(known.names, expr.text) ? argument_types(known.takes, args) : std::nullopt;

@@ -643,6 +643,9 @@ Value Translator::arithmetic(const Expr& expr, Value left, Value right) {
             fill(type == Type::numeric ? "($1 * 1.0 / $2)" : "(CAST($1 AS REAL) / $2)", {both[0].sql, both[1].sql}),
             type);
     if (!is_integer(type) && expr.op == Op::remainder) return made("mod(" + joined(both) + ")", type);
+    // Our own division keeps the fraction of a sum, also where that comes from a subquery or a view.
+    for (Value& side : both)
+        if (expr.op == Op::divide && !side.constant) side.sql = concat("CAST(", side.sql, " AS INTEGER)");
     // A long sum would be too deep for SQLite with all of its parentheses.
     if (expr.op == Op::add && expr.args[0]->is(Op::add) && both[0].sql.starts_with('('))
         both[0].sql = both[0].sql.substr(1, both[0].sql.size() - 2);

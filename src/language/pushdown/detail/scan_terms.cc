@@ -58,12 +58,17 @@ TermKind operation_of(const syntax::Expr& node) {
                                                                 {NodeOp::divide, TermKind::divide},
                                                                 {NodeOp::remainder, TermKind::remainder},
                                                                 {NodeOp::logical_not, TermKind::logical_not}};
-    static constexpr std::pair<std::string_view, TermKind> calls[] = {
-        {"weir_number", TermKind::number}, {"weir_json_number", TermKind::number},
-        {"length", TermKind::length},      {"floor", TermKind::floor},
-        {"ceil", TermKind::ceiling},       {"ceiling", TermKind::ceiling},
-        {"abs", TermKind::absolute},       {"weir_integer", TermKind::rounded},
-        {"sqrt", TermKind::square_root},   {"ln", TermKind::logarithm}};
+    static constexpr std::pair<std::string_view, TermKind> calls[] = {{"weir_number", TermKind::number},
+                                                                      {"weir_json_number", TermKind::number},
+                                                                      {"length", TermKind::length},
+                                                                      {"floor", TermKind::floor},
+                                                                      {"ceil", TermKind::ceiling},
+                                                                      {"ceiling", TermKind::ceiling},
+                                                                      {"abs", TermKind::absolute},
+                                                                      {"weir_integer", TermKind::rounded},
+                                                                      {"sqrt", TermKind::square_root},
+                                                                      {"ln", TermKind::logarithm},
+                                                                      {"weir_group_key", TermKind::group_key}};
     static constexpr std::pair<std::string_view, TermKind> exact_calls[] = {
         {"weir_exact_add", TermKind::exact_add},
         {"weir_exact_subtract", TermKind::exact_subtract},

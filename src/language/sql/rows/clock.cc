@@ -219,7 +219,7 @@ Result<TypedTerm> RowViewPlanner::time_of_passing(RowScope& scope, const Expr& v
         return count == 0 ? "" : concat(count < 0 ? " - " : " + ", "INTERVAL '", std::abs(count), " ", unit, "'");
     };
     const std::string type = TRY(time_of(scope, value)).type;
-    if (limit.is_date && (type == "INTEGER" || type == "REAL"))
+    if (limit.is_date && (stored_type(type) == "INTEGER" || type == "REAL"))
         return refuse(value.span.first, "this is compared with a date, so it must be a time: CAST it to TIMESTAMP");
     const bool has_microseconds = type == record::microseconds_type;
     const std::string own = TRY(scope.write(value)).sql;

@@ -116,7 +116,7 @@ Result<RowViewPlanner::AggregateInputs> RowViewPlanner::plan_aggregate(RowScope&
     const TypedTerm by = has_by ? called(taken.order, second) : value;
     if (has_by || kind == min || kind == max)
         made.order = {{place(map, has_by ? by : called(taken.order, value)), kind == max || kind == arg_max}};
-    return AggregateInputs{value, by, type == "TEXT" ? std::string(some_text) : type};
+    return AggregateInputs{value, by, computed_aggregate_type(kind, type, expressions_.semantics())};
 }
 
 RowViewPlanner::AggregateInputs RowViewPlanner::merge_partial(const PartialAggregate& partial, Mapping& map,

@@ -1,6 +1,7 @@
 // A query or subquery of a row view: its WITH, and the clauses that a view cannot have.
 #include "base/semantics_rules.h"
 #include "sql/rows/planner.h"
+#include "syntax/semantics_clause.h"
 
 namespace weir::sql {
 
@@ -28,6 +29,11 @@ Status RowViewPlanner::check_clauses(const syntax::Query& query) const {
 Result<RowRelation> RowViewPlanner::plan_query(const syntax::Query& query, WithNames with,
                                                const OuterConditions& outer) {
     if (query.selects.size() == 1 || query.is_recursive) TRY(check_clauses(query));
+    if (const int stated = syntax::stated_semantics(cursor_.tokens(), query);
+        stated != 0 && stated != expressions_.semantics())
+        return refuse(query.span.last - 2, concat("this query has SEMANTICS ", stated,
+                                                  ", but all parts of a materialized view have the same "
+                                                  "rules. Remove that clause, or end the materialized view with it"));
     if (++queries_ > row_steps_max) return refuse(query.span.first, "a view has at most 100 subqueries");
     for (const syntax::CommonTable& named : query.with)
         with.push_back(&named);

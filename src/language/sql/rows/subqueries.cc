@@ -34,7 +34,7 @@ bool keeps_first_row(const syntax::Query& query) {
 
 bool is_compared_as_text(const syntax::Expr& written, const TypedTerm& number, const TypedTerm& other) {
     return lacks_affinity(written) && other.term.column >= 0 && other.type == "TEXT" &&
-           (number.type == "INTEGER" || number.type == "REAL" || number.type == some_number ||
+           (stored_type(number.type) == "INTEGER" || number.type == "REAL" || number.type == some_number ||
             is_days_type(number.type));
 }
 

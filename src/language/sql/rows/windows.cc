@@ -34,8 +34,11 @@ std::optional<std::int64_t> row_count_of(const syntax::Expr& expr) {
 }
 
 // A length of time gives its milliseconds.
-std::optional<double> frame_distance_of(const syntax::Expr& expr, bool may_be_number) {
-    if (expr.kind == syntax::Kind::number) return may_be_number ? number_from<double>(expr.text) : std::nullopt;
+std::optional<double> frame_distance_of(const syntax::Expr& expr, std::optional<double> number_unit) {
+    if (expr.kind == syntax::Kind::number) {
+        const std::optional<double> number = number_from<double>(expr.text);
+        return number && number_unit ? std::optional(*number * *number_unit) : std::nullopt;
+    }
     const std::optional<std::int64_t> ms = fixed_length_of(expr);
     return ms && *ms >= 0 ? std::optional(static_cast<double>(*ms)) : std::nullopt;
 }
@@ -118,10 +121,12 @@ Status RowViewPlanner::plan_distances(RowScope& scope, const Expr& call, const s
              value.type != some_number)
         return refuse(sorted.span.first, "RANGE with a distance must sort by a number or a time: CAST this to one");
     made.measured = place(map, value);
+    std::optional<double> number_unit = type == Type::date ? 86'400'000 : 1;
+    if (type == Type::date && expressions_.semantics() < since::corrected_results) number_unit.reset();
     for (std::size_t i = 0; i < window.bounds.size(); ++i) {
         const Expr* const written = window.bounds[i].distance;
         if (written == nullptr) continue;
-        const std::optional<double> distance = frame_distance_of(written->bare(), type != Type::date);
+        const std::optional<double> distance = frame_distance_of(written->bare(), number_unit);
         if (!distance)
             return refuse(written->span.first,
                           "in a view, this distance is a number, or a fixed length such as INTERVAL '7 days' for a "

@@ -799,7 +799,7 @@ constexpr std::array all_built_in{
     BuiltIn{view_lag_alert, "A view waits for a partition", Subject::relation, Screen::windows, check_view_lag},
     BuiltIn{incomplete_alert, "A stream, table or view is incomplete", Subject::server, Screen::relation,
             check_incomplete},
-    BuiltIn{"sys.broken_sql", "A change has broken stored SQL", Subject::server, Screen::alert, check_stored_sql},
+    BuiltIn{"sys.broken_sql", "Stored SQL fails", Subject::server, Screen::alert, check_stored_sql},
     BuiltIn{"sys.group_lag", "A consumer group lags", Subject::relation, Screen::group,
             check_lag<Consumer::Kind::group>},
     BuiltIn{"sys.group_retention", "A consumer group is about to miss events", Subject::relation, Screen::group,

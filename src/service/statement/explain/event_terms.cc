@@ -3,6 +3,7 @@
 #include "base/ascii.h"
 #include "base/text.h"
 #include "binder/binder.h"
+#include "binder/draws.h"
 #include "binder/edits.h"
 #include "binder/tokens.h"
 #include "sql/flow_reads.h"
@@ -90,7 +91,7 @@ class EventTerms {
             });
         };
         const auto is_obstacle = [&](const Expr& part) {
-            if (part.query != nullptr || part.over != nullptr || part.is_call("random")) return true;
+            if (part.query != nullptr || part.over != nullptr || sql::is_chance_call(part)) return true;
             // The last refresh ran at another time.
             if (part.kind == syntax::Kind::clock || part.is_call("now") || part.is_call("ago"))
                 return view_.is_refreshed();

@@ -13,6 +13,7 @@
 #include "sql/script.h"
 #include "statement/definitions.h"
 #include "statement/detail/run.h"
+#include "statement/outdated_sql.h"
 #include "statement/plans/sql_steps.h"
 #include "statement/plans/translations.h"
 #include "statement/warnings/doubts.h"
@@ -99,7 +100,7 @@ std::string failure_of_saved(const Context& trial, const auth::Caller& caller, c
 }
 
 Result<PlanStep> step_of_saved(const Context& running, const Context& trial, const auth::Caller& caller,
-                               const PipelineObject& object) {
+                               const PipelineObject& object, bool has_consent) {
     if (trial.catalog.home().id() != cluster::first_shard)
         return Error{Errc::conflict, "it belongs to shard 0: move it to that shard's file"};
     const sql::ChangeSaved& change = *object.as<sql::ChangeSaved>();
@@ -111,10 +112,15 @@ Result<PlanStep> step_of_saved(const Context& running, const Context& trial, con
     apply::StoredSql listed = apply::StoredSql::of(kind, change.name, wanted);
     TRY(check_same_meaning(running, trial, listed));
     const auto stored = apply::StoredSql::find(*present->objects, kind.name, change.name);
-    for (std::size_t i = 0; stored && i < listed.texts.size(); ++i)  // formatting is no change
-        if (const auto [own, version] = stored->version_like(listed.texts[i].bound);
-            own != nullptr && version == &own->bound)
-            listed.texts[i].bound = *version;
+    bool keeps_semantics = false;
+    for (std::size_t i = 0; stored && i < listed.texts.size(); ++i) {
+        const auto [own, version] = stored->version_like(listed.texts[i].bound);
+        if (own == nullptr || version != &own->bound) continue;
+        const RuleChange rules = rule_change(version->sql, listed.texts[i].bound.sql);
+        const bool stays = rules == RuleChange::omitted && !has_consent;
+        keeps_semantics = keeps_semantics || stays;
+        if (stays || rules == RuleChange::none) listed.texts[i].bound = *version;  // formatting is no change
+    }
     if (!stored) {
         step.action = "create";
         step.statement = sql::as_create(object.text);
@@ -123,8 +129,11 @@ Result<PlanStep> step_of_saved(const Context& running, const Context& trial, con
         step.action = "alter";
         step.statement = sql::as_replacement(object.text);
     }
+    if (keeps_semantics && !step.statement.empty())
+        return make_error(Errc::conflict, keeps_semantics_note, ", or add --allow-drop ", object.name);
     if (!step.statement.empty()) step.doubts = TRY(check_saved_names(trial, caller, listed));
     step.notes = texts_of(step.doubts);
+    if (keeps_semantics) step.notes.emplace_back(keeps_semantics_note);
     if (std::string failure = failure_of_saved(trial, caller, change.query); !failure.empty())
         step.notes.push_back(std::move(failure));
     return step;
@@ -178,15 +187,18 @@ std::vector<PipelineObject> take_saved(std::vector<PipelineObject>& listed) {
 }
 
 void add_saved_steps(const Context& running, const Context& trial, const auth::Caller& caller,
-                     const std::vector<PipelineObject>& saved, std::vector<PlanStep>& steps) {
+                     const PlanRequest& request, const std::vector<PipelineObject>& saved,
+                     std::vector<PlanStep>& steps) {
     const auto changes = [](const PlanStep& step) { return !step.statement.empty() && step.action != "refused"; };
     ListedTranslator translator(trial, caller);
     for (const PipelineObject& object : saved) {
         const auto stored = apply::StoredSql::find(*trial.catalog.snapshot()->objects, "query", object.name);
         const std::string query = stored && !stored->texts.empty() ? stored->texts[0].bound.sql : "";
         const auto translated = translator.translated(object, sql::origin_in_comment(query));
-        Result<PlanStep> step = translated ? step_of_saved(running, trial, caller, translated.value().value_or(object))
-                                           : translated.error();
+        const bool has_consent = sql::find_named(request.allow_drop, object.name) != nullptr;
+        Result<PlanStep> step =
+            translated ? step_of_saved(running, trial, caller, translated.value().value_or(object), has_consent)
+                       : translated.error();
         if (!step) step = PlanStep{object.name, object.kind(), "refused", {}, {step.error().detail}};
         const auto place = changes(step.value()) ? std::ranges::find_if_not(steps, changes) : steps.end();
         steps.insert(place, std::move(step).value());

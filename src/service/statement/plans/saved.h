@@ -12,6 +12,7 @@ std::vector<PipelineObject> take_saved(std::vector<PipelineObject>& listed);  //
 
 // Adds a step for each, after the other changes. `trial` has taken `steps` already.
 void add_saved_steps(const Context& running, const Context& trial, const auth::Caller& caller,
-                     const std::vector<PipelineObject>& saved, std::vector<PlanStep>& steps);
+                     const PlanRequest& request, const std::vector<PipelineObject>& saved,
+                     std::vector<PlanStep>& steps);
 
 }  // namespace weir::statement

@@ -14,6 +14,7 @@
 #include "statement/reading/placement.h"
 #include "statement/reading/plain_views.h"
 #include "statement/refreshing/refresh_run.h"
+#include "syntax/semantics_clause.h"
 
 #include <algorithm>
 #include <utility>
@@ -61,8 +62,10 @@ Status works_as_it_is(SqlCheck& check, sql::BoundSql text, const sql::Renaming& 
 Status refreshed_view_works(SqlCheck& check, const sql::CreateView& view) {
     TRY(check.works(apply::binding_of_refreshed(view)));
     const std::vector<sql::Printed> columns = sql::notes_in(view, sql::printed_result);
+    const bool is_old = view.semantics < since::corrected_results;
     const auto query =
-        sql::rewrite_query(view.query.sql, [&check](std::string_view name) { return check.relations.find(name); });
+        sql::rewrite_query(is_old ? syntax::with_semantics(view.query.sql, semantics_of_old_query) : view.query.sql,
+                           [&check](std::string_view name) { return check.relations.find(name); });
     if (!query || query.value().column_types.size() != columns.size()) return {};
     for (std::size_t c = 0; c < columns.size(); ++c)
         TRY(check_result_type(view, c, columns[c].type, query.value().column_types[c]));

@@ -14,6 +14,7 @@
 #include "statement/detail/run.h"
 #include "statement/groups.h"
 #include "statement/other_shards.h"
+#include "statement/outdated_sql.h"
 #include "statement/reading/placement.h"
 #include "statement/reading/query_health.h"
 
@@ -276,6 +277,7 @@ Result<std::string> answer_rows(const Context& context, std::string_view bytes) 
             faults.push_back({fault, catalog::packed_health(fault, context.catalog.snapshot()->format)});
         fault_fields(out, faults);
     }
+    query.sql = by_rules_of(context.catalog.snapshot()->format, std::move(query.sql));
     out.raw(TRY(query::run_to_bytes(is_system ? context.own_queries : context.queries, query)));
     return answer;
 }

@@ -2,9 +2,11 @@
 
 #include "base/ascii.h"
 #include "base/check.h"
+#include "base/format_rules.h"
 #include "base/limits.h"
 #include "base/number_text.h"
 #include "base/reason.h"
+#include "base/semantics_rules.h"
 #include "binder/rewrite.h"
 #include "binder/tokens.h"
 #include "cluster/shard_calls.h"
@@ -14,10 +16,12 @@
 #include "statement/defining/copied_views.h"
 #include "statement/defining/protection.h"
 #include "statement/doubts.h"
+#include "statement/outdated_sql.h"
 #include "statement/plans/sql_check.h"
 #include "statement/reading/placement.h"
 #include "statement/stored_sql.h"
 #include "statement/warnings/untyped_columns.h"
+#include "syntax/semantics_clause.h"
 
 #include <algorithm>
 #include <cstdint>
@@ -186,10 +190,16 @@ Status ExpandedQuery::write(const std::string& text, std::size_t query_at, const
     }
     added_at_ = tokens[at].position;
     text_ = text.substr(0, added_at_) + (has_with ? " " : " WITH ");
+    // A view has its own rules, whatever those of its reader are.
+    const bool has_two_rules = run_->context.catalog.snapshot()->format >= since::corrected_queries;
+    const bool is_reader_old = has_two_rules && syntax::stated_semantics(text) == semantics_of_old_query;
     for (Part& part : parts_) {
+        const bool is_old = has_two_rules && has_old_rules(part.view.binding);
+        const int semantics = is_old ? semantics_of_old_query : since::corrected_results;
         text_ += sql::quoted_name(part.view.name) + part.view.columns + " AS NOT MATERIALIZED (";
         part.begin = text_.size();
-        text_ += part.view.sql + (&part != &parts_.back() ? "), " : ")");
+        text_ += is_old == is_reader_old ? part.view.sql : syntax::with_semantics(part.view.sql, semantics);
+        text_ += (&part != &parts_.back() ? "), " : ")");
     }
     if (!zone.empty())
         append_all(text_, ", ", sql::quoted_name(sql::zone_of_views_table), " AS (SELECT ", sql::quote_string(zone),

@@ -1,4 +1,6 @@
 // SELECT and SHOW, and the query log that CANCEL QUERY acts on. The workers and the log apply the key's scope.
+#include "base/format_rules.h"
+#include "base/semantics_rules.h"
 #include "cluster/shard_calls.h"
 #include "query/flow_shares.h"
 #include "query/sent_rows.h"
@@ -7,10 +9,12 @@
 #include "statement/customers.h"
 #include "statement/detail/run.h"
 #include "statement/other_shards.h"
+#include "statement/outdated_sql.h"
 #include "statement/reading/plain_views.h"
 #include "statement/reading/query_health.h"
 #include "statement/tokens/token_conditions.h"
 #include "statement/warnings/keyless_records.h"
+#include "syntax/semantics_clause.h"
 #include "syntax/stale_clause.h"
 
 #include <algorithm>
@@ -78,6 +82,9 @@ Result<query::QuerySummary> read_rows(const Run& run, query::Pool& pool, std::st
     if (left_ms <= 0) return Error{Errc::deadline, "the query ran out of time while it waited for its turn"};
     Freshness freshness = TRY(wait_for_writes(context, run.request, left_ms));
     const bool allows_stale = syntax::remove_allow_stale(text);
+    const Format format = context.catalog.snapshot()->format;
+    if (format >= since::corrected_queries && has_old_rules(run.request.binding))
+        text = syntax::with_semantics(text, semantics_of_old_query);
     query::QueryRequest query;
     const std::optional<ExpandedQuery> expanded = TRY(ExpandedQuery::make(run, text, candidate));
     query.sql = std::move(text);
@@ -125,6 +132,7 @@ Result<query::QuerySummary> read_rows(const Run& run, query::Pool& pool, std::st
         freshness.warnings.emplace_back(WarningCode::behind, behind_text(run, freshness));
     const std::int64_t last_us = deadline_us + (query.extends_timeout ? limits::sql_long_result_ms * 1000 : 0);
     if (run.request.on_read) run.request.on_read(freshness, last_us);
+    query.sql = by_rules_of(format, std::move(query.sql));  // only now, because version 0.9 cannot read the clause
     auto summary = result ? query::replay_rows(*result, sink) : pool.run(query, sink);
     // To the pool, a client that is not waited for any longer looks like one that has gone.
     if (!summary && summary.error().code == Errc::cancelled && clock.monotonic_us() >= last_us)

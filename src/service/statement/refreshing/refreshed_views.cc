@@ -1,6 +1,7 @@
 #include "statement/refreshing/refreshed_views.h"
 
 #include "base/crc32c.h"
+#include "base/format_rules.h"
 #include "base/semantics_rules.h"
 #include "binder/exact_types.h"
 #include "binder/staging_columns.h"
@@ -17,6 +18,7 @@
 #include "statement/plans/sql_check.h"
 #include "statement/refresher.h"
 #include "statement/refreshing/refresh_run.h"
+#include "syntax/semantics_clause.h"
 
 #include <algorithm>
 #include <iterator>
@@ -37,7 +39,9 @@ class RefreshedDefinition {
         request_.timeout_ms = limits::sql_timeout_ms_default;
         request_.worst_health.reset();
         view_.printed.clear();
-        view_.semantics = semantics_of_refreshed_view;
+        const bool is_old = keeps_old_rules();
+        view_.semantics = is_old ? semantics_of_refreshed_view : since::corrected_results;
+        request_.binding = apply::encode_binding({.sql = "-", .has_old_rules = is_old});
     }
 
     Result<sql::CreateView> make() {
@@ -62,6 +66,17 @@ class RefreshedDefinition {
     Warnings warnings;
 
   private:
+    // As with other flows, a statement that names no SEMANTICS keeps that of an unchanged query.
+    bool keeps_old_rules() const {
+        if (view_.semantics != 0) return view_.semantics < since::corrected_results;
+        if (check_.definitions().format < since::corrected_queries) return true;
+        const auto* old = view_.or_replace ? check_.definitions().views.find(view_.name) : nullptr;
+        if (old == nullptr) return false;
+        const Result<sql::CreateView> stored = sql::stored_view(old->value->statement);
+        return stored && stored.value().semantics < since::corrected_results &&
+               sql::is_same_query(stored.value().query.sql, view_.query.sql);
+    }
+
     Status describe() {
         constexpr std::string_view verb = "DESCRIBE ";
         EachRow rows([this](const auto& row) {
@@ -94,7 +109,8 @@ class RefreshedDefinition {
         names = sql::distinct_column_names(std::move(names));
         // A result shows a day as TEXT and a condition as INTEGER. The view's readers get the binder's types.
         const auto exact = sql::exact_column_types(
-            inputs.expanded, [this](std::string_view name) { return check_.relations.find(name); });
+            syntax::with_semantics(inputs.expanded, std::max(view_.semantics, semantics_of_old_query)),
+            [this](std::string_view name) { return check_.relations.find(name); });
         for (std::size_t c = 0; c < names.size(); ++c) {
             const bool is_exact =
                 exact && c < exact.value().size() && sql::shown_type(exact.value()[c]) == result_types_[c];
