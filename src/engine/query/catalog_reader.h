@@ -106,7 +106,7 @@ class CatalogReader {
     Status keep_joined_views(const std::string& sql, const std::vector<store::Value>& parameters);
 
     // A warning for each of these that the sample of its stream does not have. Errors: corrupt, io.
-    Result<Warnings> unknown_members(const std::vector<sql::Member>& members);
+    Result<Warnings> unknown_members(const std::vector<sql::Member>& members, std::string_view query = {});
     // A notice for each of these columns that does not read a sampled member of its own name. Errors: corrupt, io.
     Result<Warnings> unread_members(const std::vector<sql::Member>& bare_columns);
 

@@ -7,6 +7,7 @@
 #include "query/sampled_fields.h"
 #include "query/view_db.h"
 #include "sql/column_paths.h"
+#include "syntax/advice.h"
 
 #include <algorithm>
 #include <map>
@@ -49,7 +50,7 @@ Result<Warnings> CatalogReader::name_doubts(std::string_view query, bool is_stor
     return doubts;
 }
 
-Result<Warnings> CatalogReader::unknown_members(const std::vector<sql::Member>& members) {
+Result<Warnings> CatalogReader::unknown_members(const std::vector<sql::Member>& members, std::string_view query) {
     Warnings warnings;
     std::vector<std::string> names;
     record::StreamPtr sampled;
@@ -83,11 +84,13 @@ Result<Warnings> CatalogReader::unknown_members(const std::vector<sql::Member>& 
                                : is_hidden                       ? "payload." + member.name
                                                                  : nearest(member.name, candidates);
         if (proposed.starts_with("payload.")) proposed.insert(0, "payload.");
-        warnings.emplace_back(
-            WarningCode::unknown_member,
-            concat(member.name, " is no column of ", member.stream,
-                   ", so it reads a member of payload, but no sampled event has that member",
-                   proposed.empty() ? "; sys.fields lists the members" : "; did you mean " + proposed + "?"));
+        const std::string of_quotes = syntax::advice_on_quotes(query, member.name);
+        warnings.emplace_back(WarningCode::unknown_member,
+                              concat(member.name, " is no column of ", member.stream,
+                                     ", so it reads a member of payload, but no sampled event has that member",
+                                     !proposed.empty()   ? "; did you mean " + proposed + "?"
+                                     : of_quotes.empty() ? "; sys.fields lists the members"
+                                                         : "; " + of_quotes));
     }
     return warnings;
 }

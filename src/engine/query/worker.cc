@@ -7,6 +7,7 @@
 #include "base/number_text.h"
 #include "base/reason.h"
 #include "base/sanitizer.h"
+#include "base/text.h"
 #include "binder/exact_types.h"
 #include "binder/rewrite.h"
 #include "os/clock.h"
@@ -30,10 +31,12 @@
 #include "record/json_syntax.h"
 #include "store/reader.h"
 #include "store/spill.h"
+#include "syntax/advice.h"
 
 #include <algorithm>
 #include <atomic>
 #include <cerrno>
+#include <cmath>
 #include <cstdio>
 #include <fcntl.h>
 #include <memory>
@@ -170,6 +173,9 @@ class ChannelSink final : public store::RowSink {
         shown_ = ShownValues(told);
         repeated_rows_ = all_rows_;
         if (all_rows_ == 0) columns_ = columns_frame(told);
+        computed_integers_.clear();
+        for (std::size_t c = 0; c < told.size(); ++c)
+            if (told[c].type == "INTEGER" && columns[c].declared_type.empty()) computed_integers_.push_back(c);
         is_json_column_.clear();
         for (const QueryColumn& column : told)
             is_json_column_.push_back(column.type == "JSON");
@@ -182,6 +188,14 @@ class ChannelSink final : public store::RowSink {
             return true;
         }
         const std::vector<store::Value>& values = shown_.of(held);
+        // SQLite goes on with a REAL where the arithmetic of integers overflows.
+        for (const std::size_t c : computed_integers_) {
+            if (values[c].type != store::ValueType::real || std::abs(values[c].real) < 0x1p63) continue;
+            fault_ = with_reason(Reason::numeric_overflow,
+                                 make_error(Errc::invalid_argument, "integer overflow: a value in column ", c + 1,
+                                            " does not fit into 64 bits. Compute it with x::numeric or x::real"));
+            return false;
+        }
         std::size_t bytes = 0;
         for (const store::Value& value : values)
             bytes += value.text.size() + 16;
@@ -216,12 +230,12 @@ class ChannelSink final : public store::RowSink {
         channel_.hold(frame_);
     }
     bool has_rows() const { return all_rows_ > 0; }
-    // Why the result cannot be sent; empty: it can.
-    const std::string& fault() const { return fault_; }
+    // Why the result cannot be sent.
+    const Status& fault() const { return fault_; }
 
   private:
     bool refuse(std::string why) {
-        fault_ = std::move(why);
+        fault_ = Error{Errc::too_large, std::move(why)};
         return false;
     }
     void tell_columns() {
@@ -253,12 +267,13 @@ class ChannelSink final : public store::RowSink {
     const std::span<const sql::TimeBucket> buckets_;
     ShownValues shown_;
     std::vector<bool> is_json_column_;
+    std::vector<std::size_t> computed_integers_;  // the columns of the result
     std::string frame_;
     std::uint32_t rows_ = 0;
     std::string columns_;  // their frame, until the first row or the end: a query may begin anew before
     std::uint64_t all_rows_ = 0;
     std::uint64_t repeated_rows_ = 0;  // of a query that began anew: they were taken already
-    std::string fault_;
+    Status fault_;
 };
 
 std::vector<sql::Argument> arguments_of(const QueryRequest& request) {
@@ -467,6 +482,16 @@ class QueryWorker {
     // Says how to read a member of a declared stream that has no column for it.
     std::string advice_on_member(const sql::RewrittenQuery& query, const std::string& column) {
         const std::string name = column.substr(column.rfind('.') + 1);
+        // That gives NULL for a misspelt column or a text in double quotes. statement/ names those.
+        std::vector<std::string> columns;
+        for (const std::string& table : query.tables)
+            if (const sql::TableShape* shape = catalog_->find(table))
+                for (const auto& one : shape->columns)
+                    columns.push_back(lower_ascii(one.first));
+        const std::string near = nearest(lower_ascii(name), columns);
+        if ((!near.empty() && edit_distance(lower_ascii(name), near) <= 2) ||
+            !syntax::advice_on_quotes(query.sql, column).empty())
+            return {};
         for (const std::string& table : query.tables) {
             const record::StreamPtr stream = catalog_->stream_named(table);
             if (stream == nullptr || stream->is_table() || stream->is_derived || stream->schema.registered != nullptr ||
@@ -647,7 +672,7 @@ class QueryWorker {
                  "such rows, test the text first, as in "
                  "CASE WHEN json_valid(log) THEN log::json ->> 'level' END"});
         if (!ran) return in_text_of(query, std::move(ran).error());
-        if (!sink.fault().empty()) return Error{Errc::too_large, sink.fault()};
+        TRY(Status(sink.fault()));
         Warnings of_values = reader_->warnings();
         add_all(query.warnings, catalog_->cut_warnings());  // before the statements below scan other times
         if (is_merged && !of_values.empty())
@@ -659,7 +684,7 @@ class QueryWorker {
             add_all(query.warnings,
                     catalog_->near_misses(query, request.time_zone,
                                           now_us + std::min((deadline_us - now_us) / 2, near_misses_us_max)));
-        Done done{catalog_->applied(), ran.value(), TRY(catalog_->unknown_members(query.members))};
+        Done done{catalog_->applied(), ran.value(), TRY(catalog_->unknown_members(query.members, request.sql))};
         done.warnings.insert(done.warnings.end(), query.warnings.begin(), query.warnings.end());
         done.warnings.insert(done.warnings.end(), of_values.begin(), of_values.end());
         add_all(done.warnings, of_bindings);

@@ -151,6 +151,25 @@ std::string advice_on(std::string_view name, Dialect dialect) {
     return {};
 }
 
+std::string advice_on_quotes(std::string_view statement, std::string_view name) {
+    const Result<std::vector<Token>> read = tokenize(statement);
+    return read ? advice_on_quotes(read.value(), name) : "";
+}
+
+std::string advice_on_quotes(std::span<const Token> tokens, std::string_view name) {
+    bool is_in_list = false;
+    for (std::size_t t = 1; t < tokens.size(); ++t) {
+        const Token& before = tokens[t - 1];
+        is_in_list = before.is_one_of({"IN", "VALUES"}) || (is_in_list && !before.is_one_of({"SELECT", "FROM"}));
+        const bool follows_test = before.is("=") || before.is("<>") || before.is("!=") || before.is("<") ||
+                                  before.is(">") || before.is("<=") || before.is(">=") ||
+                                  before.is_one_of({"LIKE", "ILIKE", "THEN", "ELSE", "BETWEEN"});
+        if ((follows_test || is_in_list) && tokens[t].text.starts_with('"') && token_value(tokens[t]) == name)
+            return "double quotes make a name, so write a text in single quotes: " + quote_string(name);
+    }
+    return {};
+}
+
 std::optional<MissingSyntax> missing_syntax(std::span<const Token> tokens, std::size_t stop, Dialect dialect) {
     CHECK(stop < tokens.size());
     constexpr std::size_t reach = 6;  // the parser may have taken the first words for names

@@ -19,6 +19,11 @@ enum class Dialect : std::uint8_t { weir, postgres };
 // Empty: there is no advice.
 std::string advice_on(std::string_view name, Dialect dialect);
 
+// For an unknown name that the statement has in double quotes where a value would stand, as in country = "DE".
+// Empty: it does not.
+std::string advice_on_quotes(std::string_view statement, std::string_view name);
+std::string advice_on_quotes(std::span<const Token> tokens, std::string_view name);
+
 struct MissingSyntax {
     std::size_t token = 0;  // where it begins
     std::string message;    // names it, and gives the advice

@@ -12,12 +12,12 @@ room(statement LEVEL 11 SOURCES
   defining/id_changes.cc defining/path_changes.cc defining/type_changes.cc
   defining/protection.cc defining/replacing.cc defining/rollup_sources.cc defining/schema_steps.cc defining/view_renames.cc
   refreshing/refresh_run.cc refreshing/refreshed_views.cc
-  warnings/column_warnings.cc warnings/definition_doubts.cc warnings/keyless_records.cc warnings/name_doubts.cc warnings/new_flow_doubts.cc
+  warnings/column_warnings.cc warnings/definition_doubts.cc warnings/keyless_records.cc warnings/name_doubts.cc warnings/near_names.cc warnings/new_flow_doubts.cc
   warnings/outdated_views.cc warnings/stored_members.cc warnings/untyped_columns.cc warnings/wait_warning.cc
   tokens/token_conditions.cc tokens/token_readers.cc
   plans/pipeline.cc plans/retyping.cc plans/saved.cc plans/sql_check.cc plans/sql_steps.cc plans/translations.cc
   explain/consumers.cc explain/derived.cc explain/event_terms.cc
   explain/explain_events.cc explain/inquiry.cc explain/recompute.cc explain/views.cc
-  USES base obs os record schemas syntax binder sql pgsql log dedup store stream definitions planner query consensus replica shard cluster
+  USES base obs os record schemas syntax types binder sql pgsql log dedup store stream definitions planner query consensus replica shard cluster
        auth catalog
   LIBS json)

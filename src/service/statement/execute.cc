@@ -20,6 +20,7 @@
 #include "statement/row_fate.h"
 #include "statement/stored_sql.h"
 #include "statement/warnings/doubts.h"
+#include "statement/warnings/near_names.h"
 #include "statement/warnings/source_warnings.h"
 #include "statement/warnings/wait_warning.h"
 #include "statement/writing/table_edit.h"
@@ -242,6 +243,7 @@ Outcome execute(const Context& context, const auth::Caller& caller, const Reques
     if (!outcome.summary && outcome.summary.error().code == Errc::not_leader &&
         std::holds_alternative<sql::CreateStream>(parsed))
         if (auto elsewhere = check_shard(run, parsed)) return std::move(*elsewhere);
+    if (!outcome.summary) outcome.summary = with_near_name(run, outcome.summary.error());
     if (copies.value()) explain_copies(*copies.value(), outcome);
     if (!outcome.summary && std::holds_alternative<sql::CreateView>(parsed))
         outcome.summary = with_refresh_advice(context, caller, request.text, outcome.summary.error());

@@ -256,7 +256,9 @@ std::string wrong_type_message(const Column& column, const Token& token) {
     if (token.kind == Kind::text || token.kind == Kind::integer || token.kind == Kind::real) {
         std::string scratch;
         const std::string_view text = text_of(token, scratch);
-        if (column.written_type() == ColumnType::timestamp && !has_format) message += ": " + time_fault(text);
+        const bool is_other_date = column.subtype == Subtype::date && !formats_that_read(text).empty();
+        if ((column.written_type() == ColumnType::timestamp || is_other_date) && !has_format)
+            message += ": " + time_fault(text);
         if (column.written_type() == ColumnType::real || column.written_type() == ColumnType::integer)
             message += number_advice(column, text);
     }
@@ -268,11 +270,11 @@ std::string fitting_type(const Column& column, const Token& token) {
     if (token.kind != Kind::text && token.kind != Kind::integer && token.kind != Kind::real) return "TEXT";
     std::string scratch;
     const std::string_view text = text_of(token, scratch);
-    if (column.written_type() == ColumnType::timestamp) {
+    if (column.written_type() == ColumnType::timestamp || column.subtype == Subtype::date) {
         const std::vector<std::string> formats = formats_that_read(text);
         if (formats.empty()) return "TEXT";
         const bool has_zone = column.time_rule != nullptr && !column.time_rule->zone().empty();
-        return concat("TIMESTAMP FORMAT '", formats.size() == 1 ? formats[0] : "...", "'",
+        return concat(column.declared_type(), " FORMAT '", formats.size() == 1 ? formats[0] : "...", "'",
                       has_zone ? " ZONE '" + column.time_rule->zone() + "'" : "");
     }
     if (column.written_type() != ColumnType::integer && column.written_type() != ColumnType::real) return "TEXT";

@@ -1,6 +1,7 @@
 #include "binder/typing/operand_types.h"
 
 #include "base/ascii.h"
+#include "base/number_text.h"
 #include "binder/doubts.h"
 #include "binder/tokens.h"
 #include "binder/typing/inference.h"
@@ -11,6 +12,7 @@
 
 #include <algorithm>
 #include <array>
+#include <cmath>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -242,7 +244,7 @@ class Check {
         if (is_comparison(node) || node.is(Op::is) || node.kind == Kind::between || node.kind == Kind::in_list)
             return compared(node.args, node.kind != Kind::between && binding_of(node) == Binding::equality);
         if (node.kind == Kind::cast && (node.text == "integer" || node.text == "real"))
-            return cast(cast_to_number, *node.args[0], "a number");
+            return cast(cast_to_number, *node.args[0], node.text == "real" ? "REAL" : "INTEGER");
         if (node.is(Op::negate)) return operand(to_number, *node.args[0], "a minus sign");
         if (node.is(Op::bit_not)) return operand(to_count, *node.args[0], "~");
         if (is_member(node)) return operand(to_document, *node.args[0], "a JSON operator");
@@ -297,6 +299,12 @@ class Check {
 
     void cast(Operation operation, const Node& value, std::string_view type) {
         operand(operation, value, concat("a CAST to ", type));
+        const Node& size = value.is(Op::negate) ? *value.args[0] : value;
+        if (type == "INTEGER" && (size.kind == Kind::number || size.kind == Kind::string) &&
+            std::abs(number_from<double>(size.text).value_or(0)) > 0x1p63)
+            typed_.warn_of_value(
+                value, WarningCode::lost_digits,
+                concat(typed_.near(value), ": integer overflow: an INTEGER has 64 bits; CAST it to DECIMAL"));
         if (value.kind != Kind::string || value.written == nullptr || typed_.argument_of(value) != nullptr) return;
         if (!can_cast(operation, type, value.text))
             typed_.warn_of_value(value, WarningCode::mixed_types,

@@ -2,6 +2,7 @@
 #include "base/ascii.h"
 #include "base/number_text.h"
 #include "base/reason.h"
+#include "base/text.h"
 #include "pgsql/detail/translator.h"
 #include "record/json_string.h"
 #include "record/json_syntax.h"
@@ -308,10 +309,17 @@ Value Translator::column(const Expr& expr, Scope& scope) {
     const bool is_unit =
         is_bare && expr.token >= 2 && tree_.tokens[expr.token - 2].is_one_of({"datediff", "date_diff"});
     const std::string member = syntax::quote_string(name);
+    std::vector<std::string> names(scope.fields.size());
+    std::ranges::transform(scope.fields, names.begin(), &Field::name);
+    const std::string near = has(name) ? "" : nearest(name, names);
+    const std::string of_quotes = syntax::advice_on_quotes(tree_.tokens, name);
     const std::string advice = is_unit ? concat(": write the unit in quotes, as in date_diff(", member, ", a, b)")
-                               : !has("_value") ? ""
-                               : has("payload") ? ": for a member of the event, write payload ->> " + member
-                                                : ": for a member of the event, write _value::jsonb ->> " + member;
+                               : !near.empty() && edit_distance(name, near) <= 2
+                                   ? ": did you mean " + syntax::quoted_if_needed(near) + "?"
+                               : !of_quotes.empty() ? ": " + of_quotes
+                               : !has("_value")     ? ""
+                               : has("payload")     ? ": for a member of the event, write payload ->> " + member
+                                                    : ": for a member of the event, write _value::jsonb ->> " + member;
     return fail(expr.token, "42703",
                 "column " +
                     (expr.path.size() == 1 ? "\"" + name + "\"" : expr.path[expr.path.size() - 2].text + "." + name) +

@@ -77,8 +77,7 @@ class DeleteGuard {
                                       meant.empty() ? ", so the condition could match events because they lack it."
                                                     : "; did you mean " + meant + '?',
                                       " Nothing was changed. If the name is right, write ",
-                                      sql::quoted_if_needed(read->column), " ->> ", sql::quote_string("$." + member)),
-                           written);
+                                      sql::quoted_if_needed(read->column), " ->> ", sql::quote_string("$." + member)));
     }
 
     // The sample behind sys.fields lacks rare members and outlives expired events, so this asks the events.
