@@ -1,7 +1,7 @@
 #include "definitions/customer_rows.h"
 
-#include "base/json.h"
 #include "base/reason.h"
+#include "definitions/answering_sinks.h"
 
 #include <algorithm>
 #include <set>
@@ -12,21 +12,6 @@ namespace {
 
 bool is_meant_per_customer(const CustomerAccess& access) {
     return access.kind == CustomerAccess::Kind::per_customer || access.defies_clause;
-}
-
-// Returns the streams whose sinks store their answers in this one.
-std::vector<ObjectId> streams_answered_in(const ObjectMap& objects, ObjectId answers) {
-    constexpr std::size_t text_member = 2;  // of kinds/revised.cc
-    const std::string id = concat(answers.packed());
-    std::vector<ObjectId> streams;
-    for (const auto& named : objects_of(objects, *find_catalog_kind("connector"))) {
-        const std::string& text = named.second->body[text_member];
-        if (text.find(id) == std::string::npos) continue;  // saves parsing the others
-        const Json sink = json_or_null<Json>(text);
-        if (sink.is_object() && sink.value("answers_id", std::uint64_t{0}) == answers.packed())
-            streams.push_back(ObjectId::from_packed(sink.value("relation_id", std::uint64_t{0})));
-    }
-    return streams;
 }
 
 }  // namespace
@@ -52,7 +37,9 @@ bool has_customer_rows(const Definitions& present, std::string_view relation, Sh
         return CustomerAccess::find(*present.objects, id).value_or(CustomerAccess());
     };
     const auto inputs_of = [&present](ObjectId id) -> Result<std::vector<ObjectId>> {
-        std::vector<ObjectId> inputs = streams_answered_in(*present.objects, id);
+        std::vector<ObjectId> inputs;
+        for (const AnsweringSink& sink : answering_sinks(*present.objects, id))
+            inputs.push_back(sink.input);
         for (const auto& flow : present.views)
             if (flow.value->id == id)
                 inputs.insert(inputs.end(), flow.value->sources.begin(), flow.value->sources.end());

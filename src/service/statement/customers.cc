@@ -1,13 +1,13 @@
 #include "statement/customers.h"
 
 #include "base/ascii.h"
-#include "base/json.h"
 #include "base/reason.h"
 #include "base/text.h"
 #include "binder/companions.h"
 #include "binder/reads.h"
 #include "catalog/health.h"
 #include "cluster/shard_calls.h"
+#include "definitions/answering_sinks.h"
 #include "definitions/customer_rows.h"
 #include "definitions/plain_view.h"
 #include "sql/customer_clause.h"
@@ -279,19 +279,13 @@ std::optional<LineageChange> lineage_change_of(const apply::Definitions& present
 }
 
 std::map<ObjectId, std::vector<ObjectId>> inputs_after(const apply::Definitions& present, const LineageChange& change) {
-    constexpr std::size_t text_member = 2;  // of definitions/kinds/revised.cc
     std::map<ObjectId, std::vector<ObjectId>> inputs;
     for (const auto& flow : present.views)
         if (flow.value->id != change.replaced) inputs[flow.value->id] = flow.value->sources;
     for (const std::string& name : change.inputs)
         if (const record::StreamPtr input = present.source(name)) inputs[change.replaced].push_back(input->id);
-    for (const auto& named : apply::objects_of(*present.objects, *apply::find_catalog_kind("connector"))) {
-        const Json sink = json_or_null<Json>(named.second->body[text_member]);
-        if (!sink.is_object() || named.first == change.dropped_sink) continue;
-        if (const std::uint64_t answers = sink.value("answers_id", std::uint64_t{0}); answers != 0)
-            inputs[ObjectId::from_packed(answers)].push_back(
-                ObjectId::from_packed(sink.value("relation_id", std::uint64_t{0})));
-    }
+    for (const apply::AnsweringSink& sink : apply::answering_sinks(*present.objects))
+        if (sink.name != change.dropped_sink) inputs[sink.answers].push_back(sink.input);
     for (const ObjectId id : change.dropped)
         inputs.erase(id);
     return inputs;
@@ -355,8 +349,8 @@ Status check_swapped_customers(const apply::Definitions& present, const record::
 
 }  // namespace
 
-Status check_rows_stay_protected(const catalog::Catalog& catalog, const sql::StreamScope& scope,
-                                 const sql::Statement& statement) {
+Status check_rows_stay_protected(const std::shared_ptr<const apply::Definitions>& present,
+                                 const sql::StreamScope& scope, const sql::Statement& statement) {
     const auto* alter = std::get_if<sql::AlterStream>(&statement);
     const auto* sink = std::get_if<sql::ChangeConnector>(&statement);
     const bool swaps = alter != nullptr && alter->is_swap;
@@ -365,7 +359,6 @@ Status check_rows_stay_protected(const catalog::Catalog& catalog, const sql::Str
     if (!swaps && !drops_sink && !std::holds_alternative<sql::DropObject>(statement) &&
         !std::holds_alternative<sql::CreateStream>(statement) && !std::holds_alternative<sql::CreateView>(statement))
         return {};
-    const auto present = catalog.snapshot();
     if (!apply::has_any_customer_rows(*present->objects)) return {};
     const auto visible = catalog::within(present, scope);
     if (swaps) {

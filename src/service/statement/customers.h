@@ -7,6 +7,7 @@
 #include "sql/statement.h"
 #include "statement/context.h"
 
+#include <memory>
 #include <string>
 #include <vector>
 
@@ -22,8 +23,8 @@ bool only_sends_events(const sql::Statement& statement);
 // A relation without a clause is protected only by its inputs (definitions/customer_rows.h). This refuses a DROP or an
 // OR REPLACE after which it would keep customers' rows without such an input. It also refuses a SWAP that gives the
 // senders of customers' events a stream that every reader can read. Errors: conflict.
-Status check_rows_stay_protected(const catalog::Catalog& catalog, const sql::StreamScope& scope,
-                                 const sql::Statement& statement);
+Status check_rows_stay_protected(const std::shared_ptr<const apply::Definitions>& present,
+                                 const sql::StreamScope& scope, const sql::Statement& statement);
 
 // The functions below block if they need the relations of another shard. They do without those relations if a shard
 // does not answer.

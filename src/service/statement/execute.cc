@@ -225,7 +225,7 @@ Outcome execute(const Context& context, const auth::Caller& caller, const Reques
     if (auto elsewhere = check_shard(run, parsed)) return std::move(*elsewhere);
     TRY(check_names_current(run, parsed));
     TRY(check_ignored_columns(context, caller.streams, parsed));
-    TRY(check_rows_stay_protected(context.catalog, caller.streams, parsed));
+    TRY(check_rows_stay_protected(context.catalog.snapshot(), caller.streams, parsed));
     if (const auto* alert = std::get_if<sql::ChangeAlert>(&parsed)) TRY(check_storable(context, alert->query));
     const std::int64_t began_us = context.clock.monotonic_us();
     const Warnings doubts = TRY(check_definition(run, parsed));

@@ -2,16 +2,43 @@
 
 #include "connect/detail/recent_tables.h"
 #include "connect/memory_budget.h"
+#include "definitions/answering_sinks.h"
 #include "sql/statement.h"
 #include "support/ok.h"
 
 #include <catch2/catch_test_macros.hpp>
 
 #include <array>
+#include <cstdint>
+#include <memory>
+#include <string>
 #include <variant>
+#include <vector>
 
 namespace weir::connect {
 namespace {
+
+TEST_CASE("the rooms below read the input and the answers of a stored sink") {
+    apply::ObjectMap objects;
+    const auto put = [&objects](const std::string& name, std::uint64_t input, std::uint64_t answers) {
+        Definition sink;
+        sink.said.name = name;
+        sink.said.call.stream = answers == 0 ? "" : "answers";
+        sink.relation_id = input;
+        sink.answers_id = answers;
+        objects.put(
+            {{definition_kind, name},
+             std::make_shared<const apply::CatalogObject>(apply::CatalogObject{{"1", "id", encode_definition(sink)}})});
+    };
+    put("a", 5, 71);
+    put("b", 71, 7);
+    put("plain", 7, 0);
+    const auto id = ObjectId::from_packed;
+    const apply::AnsweringSink a{"a", id(5), id(71)}, b{"b", id(71), id(7)};
+    CHECK(apply::answering_sinks(objects) == std::vector{a, b});
+    CHECK(apply::answering_sinks(objects, id(7)) == std::vector{b});
+    CHECK(apply::answering_sinks(objects, id(5)).empty());
+}
 
 TEST_CASE("a loaded table is kept for a second, until its sink writes, and within a limit") {
     RecentTables tables;

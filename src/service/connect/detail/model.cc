@@ -39,7 +39,7 @@ void members_of_definition(auto& d, const auto& visit) {
     visit("resumed_at", d.resumed_at), visit("former_ids", d.former_ids);
 }
 
-// sys.lineage reads `answers_id` and `relation_id` (query/stored_tables.cc).
+// `answers_id` and `relation_id` are also read by definitions/answering_sinks.h, and by SQL in query/.
 void members_of_calls(auto& d, const auto& visit) {
     auto& c = d.said.call;
     visit("answers", c.stream), visit("answers_id", d.answers_id), visit("uses_get", c.uses_get), visit("path", c.path);
