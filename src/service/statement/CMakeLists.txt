@@ -6,6 +6,7 @@ room(statement LEVEL 11 SOURCES
   reading/gather.cc reading/placement.cc reading/plain_views.cc reading/query_health.cc reading/read.cc
   writing/arrival_order.cc writing/composed_query.cc writing/copied_values.cc writing/insert.cc writing/held_keys.cc writing/new_keys.cc
   writing/returning.cc writing/row_events.cc writing/table_edit.cc writing/table_rows.cc writing/update.cc
+  writing/customer_copies.cc
   deleting/cascade.cc deleting/delete.cc deleting/delete_guard.cc deleting/delete_search.cc deleting/full_disk.cc
   deleting/lineage.cc deleting/missing_member.cc deleting/reach.cc deleting/rebuild.cc
   defining/change.cc defining/column_changes.cc defining/copied_views.cc defining/field_view.cc

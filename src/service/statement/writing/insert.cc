@@ -27,6 +27,7 @@
 #include "statement/warnings/doubts.h"
 #include "statement/writing/arrival_order.h"
 #include "statement/writing/copied_values.h"
+#include "statement/writing/customer_copies.h"
 #include "statement/writing/new_keys.h"
 #include "statement/writing/returning.h"
 #include "statement/writing/row_events.h"
@@ -687,8 +688,11 @@ Outcome perform(const Run& run, const sql::Insert& insert) {
     if (!is_of_undo(insert)) TRY(catalog::check_not_appending(*run.context.catalog.snapshot(), stream->name));
     TRY(catalog::check_not_mirror(run.context.catalog, *stream));
     const sql::ConflictAction action = TRY(sql::check_on_conflict(insert, *stream));
-    return with_result(run, insert, "inserted",
-                       [&](const Run& writing) { return Inserter(writing, insert, stream, action).run(); });
+    const CustomerCopyGuard guard(run, *stream);
+    Outcome outcome = with_result(guard.run(), insert, "inserted",
+                                  [&](const Run& writing) { return Inserter(writing, insert, stream, action).run(); });
+    if (!outcome.summary) outcome.summary = guard.explained(outcome.summary.error());
+    return outcome;
 }
 
 }  // namespace weir::statement

@@ -10,6 +10,7 @@
 #include "log/entry.h"
 #include "statement/defining/protection.h"
 #include "statement/warnings/doubts.h"
+#include "statement/writing/customer_copies.h"
 #include "statement/writing/returning.h"
 #include "statement/writing/table_edit.h"
 #include "statement/writing/table_rows.h"
@@ -89,14 +90,24 @@ void mark_empty_edit(const Run& run, const record::Stream& table, const std::str
         (void)applied.wait_for(std::chrono::milliseconds(leader_wait_ms));
 }
 
+// Only an edit that assigns values can copy any.
+Result<EditedRows> compute_guarded_edit(const Run& run, const TableEdit& edit, const record::StreamPtr& table,
+                                        LogIndex read_at, query::QueryLog::Running& listed) {
+    if (edit.assignments.empty()) return compute_edit(run, edit, table, read_at, listed);
+    const CustomerCopyGuard guard(run, *table);
+    Result<EditedRows> edited = compute_edit(guard.run(), edit, table, read_at, listed);
+    if (!edited) return guard.explained(edited.error());
+    return edited;
+}
+
 Result<query::QuerySummary> store_edit(const Run& run, const TableEdit& edit, query::QueryLog::Running& listed) {
     if (!run.context.replace_rows) return Error{Errc::unsupported, "this server has no UPDATE"};
     const Request& request = run.request;
     for (int attempt = 0;; ++attempt) {  // wait_to_retry() ends it
         const LogIndex read_at = TRY(begin_reading(run));
-        record::StreamPtr table = TRY(edited_table(run, edit));
+        const record::StreamPtr table = TRY(edited_table(run, edit));
         if (attempt == 0) TRY(check_can_edit(run, *table));
-        EditedRows edited = TRY(compute_edit(run, edit, std::move(table), read_at, listed));
+        EditedRows edited = TRY(compute_guarded_edit(run, edit, table, read_at, listed));
         HeldRows& rows = edited.rows;
         rows.deletion = marked_statement(run, edit);
         query::QuerySummary summary{
