@@ -18,7 +18,7 @@ namespace weir::apply {
 
 constexpr const char* masked_name_kind_name = "masked_name";
 constexpr std::size_t masked_names_max = 10'000;
-// In the place of the masks, for a stream that was per customer and had none.
+// In front of the masks, for a stream that was per customer.
 constexpr std::string_view former_customers = "PER CUSTOMER";
 
 ObjectName masked_name_of(std::string_view stream);

@@ -39,6 +39,23 @@ std::vector<std::uint32_t> key_that_customers_share(const CreateStream& stream) 
     return numbers;
 }
 
+// Whether compaction could remove one customer's event for another's. The record key comes from BY, else from the DEDUP
+// KEY, else from the sender.
+bool compacts_across_customers(const CreateStream& stream) {
+    const record::Schema& schema = stream.schema;
+    if (stream.customers.kind != CustomerClause::Kind::per_customer || stream.query || stream.is_table ||
+        !schema.needs_keys())
+        return false;
+    const int own = schema.column(stream.customers.column);
+    std::vector<int> key = schema.partition_by >= 0 ? std::vector{schema.partition_by} : schema.dedup_key;
+    for (std::size_t c = 0; key.empty() && c < schema.columns.size(); ++c)
+        if (schema.columns[c].source == record::ColumnSource::key) key.push_back(static_cast<int>(c));
+    return own >= 0 && std::ranges::none_of(key, [&](int part) {
+               return part == own ||
+                      customer_type(schema.columns[static_cast<std::size_t>(part)]) == CustomerType::uuid;
+           });
+}
+
 }  // namespace
 
 std::optional<CustomerType> customer_type(const record::Column& column) {
@@ -115,11 +132,16 @@ Status follow_customer_column(CreateStream& stream, const record::Schema& before
 }
 
 Status check_key_of_customers(const CreateStream* present, const CreateStream& next) {
-    const std::vector<std::uint32_t> shared = key_that_customers_share(next);
-    if (shared.empty() || next.customers.has_unique_key) return {};
-    if (present != nullptr && key_that_customers_share(*present) == shared) return {};
+    if (next.customers.has_unique_key) return {};
     CustomerClause consent = next.customers;
     consent.has_unique_key = true;
+    if (compacts_across_customers(next) && (present == nullptr || !compacts_across_customers(*present)))
+        return make_error(Errc::invalid_argument, next.name, " is compacted by a key that may lack ", consent.column,
+                          ", so one customer's event could remove another's. If no two customers can have the same "
+                          "key, write",
+                          customer_text(consent));
+    const std::vector<std::uint32_t> shared = key_that_customers_share(next);
+    if (shared.empty() || (present != nullptr && key_that_customers_share(*present) == shared)) return {};
     return make_error(
         Errc::invalid_argument, "the ", next.is_table ? "PRIMARY" : "DEDUP", " KEY of ", next.name, " lacks ",
         consent.column, ", so one customer's ",

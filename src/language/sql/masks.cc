@@ -304,6 +304,28 @@ std::vector<Mask> missing_masks(const std::vector<Mask>& from, const std::vector
     return missing;
 }
 
+Status check_masks_reach_columns(const std::vector<Mask>& before, const record::Schema& schema) {
+    for (const Mask& mask : schema.masks) {
+        const int index = schema.column(mask.path[0].name);
+        if (index < 0 || has_mask_at(before, mask.path)) continue;
+        const record::Column& column = schema.columns[static_cast<std::size_t>(index)];
+        if (column.source != record::ColumnSource::value || column.path.empty() || is_masked(schema.masks, column))
+            continue;
+        const auto is_reached = [&mask](const record::Column& other) {
+            return std::ranges::any_of(other.paths(), [&mask](const record::ColumnPath& path) {
+                return !path.steps.empty() && overlaps(mask, path.steps);
+            });
+        };
+        if (std::ranges::any_of(schema.columns, is_reached) || same_word(column.path[0].name, column.name)) continue;
+        const Mask meant = moved_mask(mask, member_path(column.name), {column.path, column.path_text});
+        return make_error(Errc::invalid_argument, "MASK ", quote_string(mask.path_text), " does not reach column ",
+                          column.name, ", which reads ", quote_string(column.path_text),
+                          ", so its values would be stored in clear text. Write", masks_text({meant}),
+                          ". If the mask is for another member, give the column another name");
+    }
+    return {};
+}
+
 std::string drop_masks_text(const std::vector<Mask>& masks) {
     CHECK(!masks.empty());
     std::string paths;

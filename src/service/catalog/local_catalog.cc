@@ -717,7 +717,10 @@ Result<Changed> LocalCatalog::create(const sql::CreateStream& as_written) {
         if (statement.if_not_exists) TRY(wait_settled(statement.name));
         const auto present = snapshot();
         if (const auto* taken = present->streams.find(statement.name)) {
-            if (statement.if_not_exists) return Changed{false, taken->value->id, shard_->visible()};
+            if (statement.if_not_exists) {
+                TRY(check_has_protections(*taken->value, statement));
+                return Changed{false, taken->value->id, shard_->visible()};
+            }
             if (statement.or_replace) TRY(check_shard(*present, statement));
             if (!statement.or_replace || taken->name != statement.name)
                 return apply::name_taken(log::ObjectKind::stream, taken->name, statement.name);
@@ -856,13 +859,7 @@ Result<Changed> LocalCatalog::rename(const record::Stream& stream, const sql::Al
     if (entry.name == stream.name) return Changed{false, stream.id, shard_->visible()};
     TRY(check_public_name(stream, entry.name));
     if (before->streams.find(entry.name) == nullptr && before->views.find(entry.name) == nullptr) {
-        const auto lost = TRY(masks_lost_by(entry.name, stream.schema.masks, statement.dropped_masks));
-        if (!lost.empty())
-            return make_error(
-                Errc::conflict, "the name ", entry.name, " had", sql::masks_text(lost), ", which ", stream.name,
-                " lacks, so those values would be stored in clear text. First run ALTER STREAM ",
-                sql::quoted_if_needed(stream.name), " ADD", sql::masks_text(lost),
-                ". To end those masks instead, put this after the new name: , ", sql::drop_masks_text(lost));
+        TRY(check_masked_name(stream, statement));
         TRY(reserve_masked_name(stream));
     }
     for (;;) {  // again after each DROP that comes between
@@ -1251,6 +1248,10 @@ Result<Changed> LocalCatalog::undo(const std::string& step, const std::string& k
             return make_error(Errc::conflict, "the name ", decoded.name, " last had", sql::masks_text(lost),
                               ", which this older definition lacks, so new values would be stored in clear text. "
                               "Restore a later moment, or use another name with --as");
+        if (TRY(loses_customers(decoded.name, restored->customers)))
+            return make_error(Errc::conflict, "the name ", decoded.name,
+                              " was last PER CUSTOMER, and this older definition is not, so every reader could read "
+                              "its rows. Restore a later moment, or use another name with --as");
     }
     section.author = {key,
                       concat("-- restored by an undo, as of index ", shard_->id().value, ':', decoded.moment.value)};

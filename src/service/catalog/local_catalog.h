@@ -83,13 +83,17 @@ class LocalCatalog final : public Catalog {
     Status check_shard(const CatalogSnapshot& present, const sql::CreateStream& statement) const;
     Result<std::uint64_t> claim(apply::Claim wanted, bool is_present, bool is_optional);
     void release_dropped(const CatalogSnapshot& before);
-    // These four are in masked_names.cc. The first is called before `stream` gives up its name, and the others before
+    // These are in masked_names.cc. The first is called before `stream` gives up its name, and the others before
     // a stream takes a free one. `dropped`: the masks that the statement gives up by name.
     Status reserve_masked_name(const record::Stream& stream);
     Result<std::string> reservation_of(const std::string& name) const;
     Result<std::vector<record::Mask>> masks_lost_by(const std::string& name, const std::vector<record::Mask>& masks,
                                                     const std::vector<record::ColumnPath>& dropped = {}) const;
+    Result<bool> loses_customers(const std::string& name, const sql::CustomerClause& clause) const;
     Status check_masked_name(const sql::CreateStream& statement) const;
+    Status check_masked_name(const record::Stream& stream, const sql::AlterStream& rename) const;
+    // For an IF NOT EXISTS that finds `stream`. An event may have created it, before the statement that protects it.
+    static Status check_has_protections(const record::Stream& stream, const sql::CreateStream& statement);
     // Waits for propose_step(). `mark`: see mark_for_archive(). Errors: those of its answer.
     Result<Changed> change(const log::Section& section, ObjectId id = {}, const Next& next = {},
                            const std::string& mark = {});

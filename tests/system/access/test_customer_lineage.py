@@ -4,6 +4,7 @@ from typing import Any
 
 import pytest
 
+from support import postgres
 from support.customers import answer
 from support.harness import Server, wait_for
 from support.kafka_port import KafkaServer, Wire
@@ -119,5 +120,72 @@ def test_no_event_creates_a_stream_that_was_per_customer(statement: str) -> None
         sql(server, statement)
         assert send() == 503
         assert sql(server, "SELECT 1 FROM sys.streams WHERE name = 'events'") == []
+        sql(server, "CREATE STREAM other (org INTEGER, page TEXT)")
+        for unprotected in "CREATE STREAM events (org INTEGER, page TEXT)", "ALTER STREAM other RENAME TO events":
+            status, body = answer(server, unprotected)
+            assert status == 409 and "was PER CUSTOMER" in body["detail"], body
         sql(server, create)
         assert send() == 200 and is_protected(server, "events")
+        for ending in "ALTER STREAM events SET PER CUSTOMER NONE", "DROP STREAM events":
+            sql(server, ending)
+        assert send() == 200
+
+
+def test_a_reserved_name_keeps_both_its_masks_and_its_customers() -> None:
+    create, mask, clause = "CREATE STREAM s (org INTEGER)", " MASK ('$.pin' AS NULL)", " PER CUSTOMER (org)"
+    with Server(env=KEYS) as server:
+        sql(server, create + mask + clause)
+        sql(server, "DROP STREAM s")
+        assert [answer(server, create + one)[0] for one in (mask, clause, mask + clause)] == [409, 409, 200]
+
+
+COPIES = ["INSERT INTO kept SELECT * FROM events", "INSERT INTO kept SELECT org, upper(page) FROM plain",
+          "INSERT INTO kept SELECT org, page FROM events RETURNING org",
+          "INSERT INTO kept SELECT 8, message FROM events_dead_letters",
+          "INSERT INTO notes VALUES (9, (SELECT max(page) FROM events))",
+          "INSERT INTO notes VALUES (8, '') ON CONFLICT (org) DO UPDATE SET page = (SELECT max(page) FROM events)",
+          "UPDATE notes SET page = e.page FROM events e WHERE e.org = notes.org"]
+
+
+def create_for_copies(server: Any, shard: str = "") -> None:
+    for statement in ("CREATE STREAM events (org INTEGER, page TEXT) PER CUSTOMER (org)" + shard,
+                      "CREATE VIEW plain AS SELECT org, page FROM events",
+                      "CREATE STREAM kept (org INTEGER, page TEXT)" + (shard and " SHARD 0"),
+                      "CREATE TABLE notes (org INTEGER PRIMARY KEY, page TEXT)" + (shard and " SHARD 0"),
+                      "INSERT INTO events VALUES (8, 'secret')", "INSERT INTO notes VALUES (8, 'own')"):
+        sql(server, statement)
+
+
+def check_copies_are_refused(server: Any) -> None:
+    for statement in COPIES:
+        status, body = answer(server, statement)
+        assert status == 409 and "has no PER CUSTOMER" in body["detail"], (statement, body)
+    assert sql(server, "SELECT page FROM kept UNION ALL SELECT page FROM notes") == [["own"]]
+
+
+def test_a_copy_of_customers_rows_needs_a_target_with_a_clause() -> None:
+    with postgres.PostgresServer(env=KEYS) as server:
+        create_for_copies(server)
+        check_copies_are_refused(server)
+        with postgres.connect(server.postgres, "ops", password="ops") as session:
+            for statement in COPIES:
+                for scope in contextlib.nullcontext(), session.transaction():
+                    with pytest.raises(postgres.driver().Error, match="has no PER CUSTOMER"), scope:
+                        session.execute(statement)
+        sql(server, "INSERT INTO kept SELECT * FROM notes")
+        sql(server, "CREATE TABLE totals (n INTEGER PRIMARY KEY) FOR ALL CUSTOMERS")
+        sql(server, "INSERT INTO totals SELECT count(*) FROM events")
+        sql(server, "ALTER STREAM kept SET PER CUSTOMER (org)")
+        sql(server, "ALTER TABLE notes SET PER CUSTOMER (org)")
+        for statement in COPIES:
+            sql(server, statement)
+        assert is_protected(server, "kept") and is_protected(server, "notes")
+
+
+@pytest.mark.costly
+def test_a_copy_of_customers_rows_is_refused_across_shards() -> None:
+    with Sharded(env=KEYS, headers=bearer("ops")) as cluster:
+        cluster.start()
+        create_for_copies(cluster.nodes[0], " SHARD 1")
+        for node in cluster.nodes:
+            check_copies_are_refused(node)

@@ -195,3 +195,13 @@ def test_a_query_for_a_customer_names_no_member_of_another() -> None:
             assert "merger_with" in json.dumps(answer(server, query)[1]), query
             assert "merger_with" not in json.dumps(answer(server, query, "?customer=7")[1]), query
             assert b"merger_with" not in ask(server, "ops", "q", "weir.customer=7")[2], query
+
+
+def test_compaction_by_a_key_that_customers_share_needs_consent() -> None:
+    compact = " WITH ('cleanup.policy' = 'compact') PER CUSTOMER (org)"
+    with Server(env=KEYS) as server:
+        for columns in "(org TEXT, id TEXT FROM KEY)", "(org TEXT)", "(org TEXT, id TEXT) PARTITIONS 2 BY id":
+            assert "KEY UNIQUE ACROSS CUSTOMERS" in refused(server, "CREATE STREAM s " + columns + compact)
+        sql(server, "CREATE STREAM a (org TEXT, id TEXT FROM KEY)" + compact + " KEY UNIQUE ACROSS CUSTOMERS")
+        sql(server, "CREATE STREAM b (org TEXT, id UUID) PARTITIONS 2 BY id" + compact)
+        sql(server, "CREATE STREAM c (org TEXT) PARTITIONS 2 BY org" + compact)

@@ -234,3 +234,25 @@ def test_mask_reserves_its_name_in_all_shards() -> None:
         nodes[0].sql("ALTER STREAM s0 DROP MASK ('$.password', '$.email', '$.cards[*].number')")
         nodes[0].sql("DROP STREAM s0")
         wait_for(lambda: nodes[1].post("s0", "{}")[0] == 200, "a new stream")
+
+
+def test_mask_and_customers_are_not_skipped_by_if_not_exists() -> None:
+    create = "CREATE STREAM IF NOT EXISTS s (org INTEGER)"
+    with Server() as server:
+        server.sql(create)
+        for clause in MASK, " PER CUSTOMER (org)":
+            advice = refusal(server, create + clause)
+            server.sql(advice[advice.index("ALTER STREAM"):advice.index(", or leave")])
+            server.sql(create + clause)
+        server.post("s", event("a"))
+        assert not files_having(b"SECRET", server.data)
+
+
+def test_mask_that_names_a_column_must_reach_it() -> None:
+    create = "CREATE STREAM s (email TEXT FROM '$.contact.email')"
+    with Server() as server:
+        assert "Write MASK ('$.contact.email' AS HASH)" in refusal(server, create + " MASK ('$.email' AS HASH)", 400)
+        server.sql(create)
+        assert "does not reach column email" in refusal(server, "ALTER STREAM s ADD MASK ('$.EMAIL' AS NULL)", 400)
+        server.sql("ALTER STREAM s ADD MASK ('$.email' AS HASH, '$.contact.email' AS HASH)")
+        server.sql("CREATE STREAM t (name TEXT FROM '$.item.name', who TEXT FROM '$.name') MASK ('$.name' AS NULL)")

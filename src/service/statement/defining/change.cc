@@ -5,12 +5,14 @@
 #include "catalog/flow_faults.h"
 #include "catalog/pasts.h"
 #include "catalog/unwritten_events.h"
+#include "definitions/customer_rows.h"
 #include "definitions/registry.h"
 #include "planner/flow_plan.h"
 #include "planner/restate.h"
 #include "record/now_default.h"
 #include "sql/flow.h"
 #include "sql/flow_doubts.h"
+#include "sql/masks.h"
 #include "sql/settle_stream.h"
 #include "statement/defining/column_changes.h"
 #include "statement/defining/id_changes.h"
@@ -253,6 +255,11 @@ Status check_rewrites(const Run& run, const sql::AlterStream& alter) {
     const bool keeps_masks = alter.subject && stream->schema.masks.size() > alter.dropped_masks.size();
     if (keeps_masks || !alter.added_masks.empty() || (alter.masks && !alter.masks->empty()))
         TRY(check_takes_json(run, "MASK", alter.name, subject));
+    if (!alter.added_masks.empty() || alter.masks) {
+        const auto stored = sql::parse_as<sql::CreateStream>(stream->statement);
+        const Result<sql::CreateStream> next = stored ? sql::altered(stored.value(), alter) : stored;
+        if (next) TRY(sql::check_masks_reach_columns(stream->schema.masks, next.value().schema));
+    }
     bool writes_time = alter.subject && record::has_now_defaults(stream->schema);
     for (const sql::AlterStream::NewColumn& added : alter.columns)
         writes_time = writes_time || record::has_now_default(added.column);
@@ -316,11 +323,12 @@ std::string running_sender_warning(const Run& run, const std::string& name) {
     const Result<catalog::Pasts> pasts = catalog::read_pasts(home, run.context.clock);
     const std::int64_t now_ms = std::max(home.append_clock_ms(), run.context.clock.wall_ms());
     if (!pasts || catalog::find_in(pasts.value())(stream->id).last_arrival_ms < now_ms - recent_ms) return {};
-    return concat(
-        name, " got events in the last 5 minutes, so stop its senders. ",
-        stream->schema.masks.empty()
-            ? "Unless streams.undeclared is deny, the next event creates an undeclared stream with the default RETAIN"
-            : "It had a MASK, so they get an error until an admin creates it again");
+    const char* const sequel =
+        !stream->schema.masks.empty() ? "It had a MASK, so they get an error until an admin creates it again"
+        : apply::has_customer_rows(*run.context.catalog.snapshot(), name, apply::Shown::rows)
+            ? "It was PER CUSTOMER, so they get an error until an admin creates it again"
+            : "Unless streams.undeclared is deny, the next event creates an undeclared stream with the default RETAIN";
+    return concat(name, " got events in the last 5 minutes, so stop its senders. ", sequel);
 }
 
 // Returns the warnings for the DROP of a stream whose lossless sinks are behind. A limited key learns no sink's name.
@@ -381,6 +389,8 @@ Outcome perform(const Run& run, const sql::CreateStream& as_written) {
     TRY(sql::settle_stream(create, stream ? &stream->schema : nullptr, present->format));
     sql::settle_limits(create, stream ? &stream->schema : nullptr, present->format);
     if (const Status known = check_subject(run, create.schema.subject); writes && !known) return {known.error()};
+    if (writes)
+        TRY(sql::check_masks_reach_columns(stream ? stream->schema.masks : std::vector<record::Mask>(), create.schema));
     if (!create.schema.masks.empty()) TRY(check_takes_json(run, "MASK", create.name, create.schema.subject));
     if (!create.query && record::has_now_defaults(create.schema))
         TRY(check_takes_json(run, "DEFAULT now()", create.name, create.schema.subject));
