@@ -8,8 +8,10 @@ from typing import Any
 import pytest
 
 from support.databases import LogicalPostgres
+from support.deletions import files_having
 from support.harness import Server
 from support.mysql import MariaDb
+from support.statements import refusal
 from support.targets import becomes, settings, stepped_worker
 
 ADD = "ALTER TABLE a ADD email_new varchar(99)"
@@ -351,3 +353,67 @@ def test_masks_survive_pauses_kills_and_swaps(kind: Any) -> None:
 @BOTH
 def test_a_mirror_stops_if_a_mask_cannot_apply(kind: Any) -> None:
     in_turn(kind, as_a_key, as_the_customer, copied_to_a_new_column)
+
+
+def follow_stop(server: Any, source: str, words: str, *first: str) -> None:
+    """Waits for the error, and runs the statements in it after `first`."""
+    query = f"SELECT error FROM sys.sources WHERE name = '{source}' UNION " \
+        f"SELECT error FROM sys.source_tables WHERE source = '{source}'"
+    becomes(lambda: words in str(server.sql(query)) or server.sql(query), True, words)
+    error = next(text for text, in server.sql(query) if words in (text or ""))
+    for statement in *first, *re.findall(r"ALTER \w+ \w+ \w+ MASK \(.*?\)|RESUME SOURCE \w+", error):
+        server.sql(statement)
+
+
+def count_becomes(server: Any, relation: str, count: int) -> None:
+    becomes(lambda: server.sql(f"SELECT count(*) FROM {relation}", allow_stale=True), [[count]], relation)
+
+
+@pytest.mark.costly
+def test_a_source_stops_at_a_mask_that_would_hide_nothing() -> None:
+    with LogicalPostgres() as database, Server(env=settings(None, db=database.url)) as server:
+        database.rows("""CREATE TABLE t (id int PRIMARY KEY, doc text); INSERT INTO t VALUES (1, '{"pin": "SECRET"}')""")
+        for name, create, mask in (("a", "TABLE a (id INTEGER PRIMARY KEY, doc TEXT)", "dco"),
+                                   ("b", "TABLE b (id INTEGER PRIMARY KEY, doc TEXT)", "doc.pin"),
+                                   ("c", "STREAM c (op TEXT)", "after.dco"),
+                                   ("d", "STREAM d (op TEXT)", "after.doc.pin")):
+            server.sql(f"CREATE {create} MASK ('$.{mask}' AS NULL)")
+            server.sql(f"CREATE SOURCE of_{name} FROM db('public.t') INTO {name}")
+        follow_stop(server, "of_a", "names no column", "ALTER TABLE a ADD MASK ('$.doc' AS NULL)")
+        follow_stop(server, "of_b", "not JSON")
+        follow_stop(server, "of_c", "names no column", "ALTER STREAM c ADD MASK ('$.after.doc' AS NULL)")
+        follow_stop(server, "of_d", "not JSON", "ALTER STREAM d ADD MASK ('$.before.doc' AS NULL)")
+        for name in "abcd":
+            count_becomes(server, name, 1)
+        assert not files_having(b"SECRET", server.data)
+
+
+@pytest.mark.costly
+def test_a_stream_of_changes_masks_a_column_in_both_rows() -> None:
+    with LogicalPostgres() as database, Server(env=settings(None, db=database.url)) as server:
+        database.rows("CREATE TABLE t (id int PRIMARY KEY, email text, phone text); "
+                      "ALTER TABLE t REPLICA IDENTITY FULL; INSERT INTO t VALUES (1, 'SECRET', 'SECRET')")
+        server.sql("CREATE STREAM s (op TEXT) MASK ('$.after.email' AS HASH, '$.phone' AS NULL)")
+        server.sql("CREATE SOURCE changes FROM db('public.t') INTO s")
+        count_becomes(server, "s", 1)
+        database.rows("UPDATE t SET email = 'SECRET2'")
+        count_becomes(server, "s", 2)
+        assert not files_having(b"SECRET", server.data)
+
+
+@pytest.mark.costly
+def test_a_source_makes_no_unmasked_mirror_beside_a_masked_table() -> None:
+    with LogicalPostgres() as database, Server(env=settings(None, db=database.url)) as server:
+        database.rows("CREATE TABLE users (id int PRIMARY KEY, email text); INSERT INTO users VALUES (1, 'SECRET');"
+                      "CREATE TABLE items (id int PRIMARY KEY); INSERT INTO items VALUES (1)")
+        server.sql("CREATE TABLE users (id INTEGER PRIMARY KEY, email TEXT) MASK ('$.email' AS HASH)")
+        assert "INTO users" in refusal(server, "CREATE SOURCE shop FROM db('public.users') PREFIX shop_")
+        server.sql("CREATE SOURCE shop FROM db('public.*') PREFIX shop_")
+        count_becomes(server, "shop_items", 1)
+        assert server.sql("SELECT state FROM sys.source_tables WHERE target = 'public.users'") == [["skipped"]]
+        server.sql("CREATE SOURCE own FROM db('public.users') INTO users")
+        count_becomes(server, "users", 1)
+        server.sql("RESUME SOURCE shop")
+        database.rows("INSERT INTO items VALUES (2)")
+        count_becomes(server, "shop_items", 2)
+        assert not files_having(b"SECRET", server.data)

@@ -73,6 +73,32 @@ TEST_CASE("change masks: a name that no statement and no inspection accounts for
     CHECK(m.refusal({"id", "note"}).ends_with("FROM BEGINNING"));  // email may have had that name for a while
 }
 
+TEST_CASE("change masks: a column that is masked in one row, or by its bare name, is masked in both") {
+    const auto f = [](const std::string& masks, const std::string& want) {
+        CHECK(sql::masks_text(masks_for_both_rows(MaskedChanges(masks).stream, {{"email"}, {"op"}})) == want);
+    };
+    f("'$.after.email' AS HASH", " MASK ('$.before.email' AS HASH)");
+    f("'$.email.user' AS NULL", " MASK ('$.before.email.user' AS NULL, '$.after.email.user' AS NULL)");
+    f("'$.before' AS NULL, '$.after.email' AS HASH", "");
+    f("'$.before.email' AS NULL, '$.after.email' AS HASH", "");
+    f("'$.op' AS NULL, '$.after.absent' AS NULL", "");
+}
+
+TEST_CASE("change masks: a mask must be able to hide something") {
+    const auto passes = [](const std::string& masks, bool is_first) {
+        adapters::DatabaseTable table;
+        table.columns = {{.name = "note", .mirrored = {"TEXT"}}, {.name = "doc", .mirrored = {"JSON"}}};
+        return check_masks_apply(MaskedChanges(masks).stream, table, is_first, "src").has_value();
+    };
+    CHECK(passes("'$.after.NOTE' AS NULL, '$.after.doc.pin' AS NULL, '$.before' AS NULL", true));
+    CHECK(!passes("'$.after.absent' AS NULL", true));
+    CHECK(!passes("'$.absent' AS NULL", true));
+    CHECK(passes("'$.after.absent' AS NULL", false));
+    CHECK(passes("'$.after.city' AS NULL", true));  // a column of the stream reads it
+    CHECK(!passes("'$.after.note.pin' AS NULL", false));
+    CHECK(passes("'$.after.note.pin' AS NULL, '$.after.note' AS HASH", false));
+}
+
 TEST_CASE("change masks: a stream that masks no column takes every name") {
     MaskedChanges m("'$.before' AS NULL");
     CHECK(m.table.known_names.empty());

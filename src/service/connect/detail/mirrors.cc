@@ -98,6 +98,36 @@ Status create_mirror(const Parts& parts, sql::CreateStream create, FoundTable& t
     return {};
 }
 
+// A masked table that no source fills may be meant for this one, under a name that lacks the PREFIX or that the
+// database's table has had. `planned`: the tables that the same statement has found.
+Status check_no_masked_table(const catalog::CatalogSnapshot& present, const Definition& source,
+                             const sql::CreateStream& mirror, const FoundTable& table,
+                             const std::vector<FoundTable>& planned = {}) {
+    const auto is_in_mirror = [&mirror](const record::Column& column) {
+        return mirror.schema.column(column.name) >= 0 ||
+               (column.path.size() == 1 && mirror.schema.column(column.path[0].name) >= 0);
+    };
+    for (const auto& other : present.streams) {
+        const record::Schema& schema = other.value->schema;
+        if (schema.masks.empty() || !other.value->is_table() || !std::ranges::all_of(schema.columns, is_in_mirror))
+            continue;
+        const auto is_masked = [&schema](const record::Column& column) { return sql::is_masked(schema.masks, column); };
+        const ObjectId id = other.value->id;
+        if (std::ranges::none_of(schema.columns, is_masked) ||
+            std::ranges::count(planned, id.packed(), &FoundTable::relation_id) > 0 ||
+            fills_relation(*present.objects, source, id) ||
+            mirrors_of_others(*present.objects, source).contains(id.packed()))
+            continue;
+        return make_error(Errc::conflict, "the masked table ", other.name, " has columns of ", table.target,
+                          ", but its mirror would be ", table.relation,
+                          ", without a MASK. To fill that table, use a source of its own with INTO ",
+                          sql::quoted_if_needed(other.name),
+                          ". Or create the mirror yourself, with a MASK if it needs one: CREATE TABLE ",
+                          sql::quoted_if_needed(table.relation), ' ', table.columns, " FOLLOW MIGRATIONS ON");
+    }
+    return {};
+}
+
 // It checks all tables before it creates the first mirror. One that is not named is skipped if it cannot have any.
 Status open_first_mirrors(const Parts& parts, const Definition& source, std::vector<FoundTable>& tables) {
     const auto owners = mirrors_of_others(*parts.catalog.snapshot()->objects, source);
@@ -119,7 +149,12 @@ Status open_first_mirrors(const Parts& parts, const Definition& source, std::vec
         if (!plan) TRY(skip(table, plan.error()));
         if (plan && plan.value()) missing.emplace_back(&table, std::move(*plan.value()));
     }
+    for (const auto& [table, create] : missing)
+        if (const Status clear = check_no_masked_table(*parts.catalog.snapshot(), source, create, *table, tables);
+            !clear)
+            TRY(skip(*table, clear.error()));
     for (auto& [table, create] : missing) {
+        if (!table->error.empty()) continue;
         const Status created = create_mirror(parts, std::move(create), *table, source.has_into());
         if (!created)
             TRY(skip(*table, created.error().code == Errc::already_exists
@@ -300,6 +335,7 @@ Result<ObjectId> open_later_mirror(const Parts& parts, const Definition& source,
     const auto owners = mirrors_of_others(*parts.catalog.snapshot()->objects, source);
     if (auto create = TRY(plan_mirror(parts, source, opened, owners, false))) {
         TRY(check_no_masked_mirror(*parts.catalog.snapshot(), source, table));
+        TRY(check_no_masked_table(*parts.catalog.snapshot(), source, *create, table));
         create->shard = -1;  // it is created where the source runs
         create->shard_of.clear();
         TRY(create_mirror(parts, std::move(*create), opened, false));

@@ -60,25 +60,30 @@ Status ChangeEvents::inspect(std::shared_ptr<const adapters::DatabaseTable> now)
 
 // The names are stored only after their masks, so a run that ends in between adds those again.
 Status ChangeEvents::follow_masks() {
+    TRY(add_masks(masks_for_both_rows(*table_.stream, table_.source->columns)));
+    TRY(check_masks_apply(*table_.stream, *table_.source, table_.state.columns.empty(),
+                          table_.job.definition.said.name));
     SourceTable::KnownNames known = table_.state.known_names;
-    const record::StreamPtr stream = table_.stream;
-    const std::vector<record::Mask> added =
-        follow_masked_names(*stream, known, table_.state.columns, table_.source->columns);
-    if (!added.empty()) {
-        const std::string alter =
-            concat("ALTER STREAM ", sql::quoted_if_needed(stream->name), " ADD", sql::masks_text(added));
-        const message::MirrorChange answer = TRY(table_.job.ask(message::AlterMirror{alter, {}, false}));
-        if (answer.may_pass) return Error{Errc::recovering, answer.refusal};
-        if (!answer.refusal.empty())
-            return make_error(Errc::unsupported, "a masked column of ", table_.source->name,
-                              " was renamed, and its mask cannot follow: ", answer.refusal,
-                              ". Change that, and then RESUME SOURCE ",
-                              sql::quoted_if_needed(table_.job.definition.said.name));
-        record::StreamPtr altered = TRY(table_.job.in_snapshot([&] { return table_.job.find_stream(stream->name); }));
-        if (altered == nullptr || altered->id != stream->id) return Error{Errc::recovering, "the stream was dropped"};
-        table_.stream = std::move(altered);
-    }
+    TRY(add_masks(follow_masked_names(*table_.stream, known, table_.state.columns, table_.source->columns)));
     table_.state.known_names = std::move(known);
+    return {};
+}
+
+Status ChangeEvents::add_masks(const std::vector<record::Mask>& masks) {
+    if (masks.empty()) return {};
+    const record::StreamPtr stream = table_.stream;
+    const std::string alter =
+        concat("ALTER STREAM ", sql::quoted_if_needed(stream->name), " ADD", sql::masks_text(masks));
+    const message::MirrorChange answer = TRY(table_.job.ask(message::AlterMirror{alter, {}, false}));
+    if (answer.may_pass) return Error{Errc::recovering, answer.refusal};
+    if (!answer.refusal.empty())
+        return make_error(Errc::unsupported, "a masked column of ", table_.source->name, " also needs",
+                          sql::masks_text(masks), ", and its mask cannot follow: ", answer.refusal,
+                          ". Change that, and then RESUME SOURCE ",
+                          sql::quoted_if_needed(table_.job.definition.said.name));
+    record::StreamPtr altered = TRY(table_.job.in_snapshot([&] { return table_.job.find_stream(stream->name); }));
+    if (altered == nullptr || altered->id != stream->id) return Error{Errc::recovering, "the stream was dropped"};
+    table_.stream = std::move(altered);
     return {};
 }
 

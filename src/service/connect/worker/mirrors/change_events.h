@@ -50,6 +50,7 @@ class ChangeEvents {
     };
 
     Status follow_masks();
+    Status add_masks(const std::vector<record::Mask>& masks);
     std::uint32_t version() const;
     Result<bool> is_mere_rename() const;
     bool partitions_by_key() const;

@@ -2,6 +2,7 @@
 
 #include "base/text.h"
 #include "binder/tokens.h"
+#include "connect/worker/mirrors/mirror_masks.h"
 #include "record/members.h"
 #include "record/path.h"
 #include "sql/column_paths.h"
@@ -30,6 +31,16 @@ bool is_column_mask(const record::Mask& mask) {
     return mask.path.size() > 1 && std::ranges::any_of(row_members, [&mask](const char* row) {
                return sql::same_word(mask.path[0].name, row);
            });
+}
+
+bool is_member_of_change(const std::string& name) {
+    constexpr std::array<const char*, 5> members{"op", "before", "after", "unchanged", "ts_ms"};
+    return std::ranges::any_of(members, [&name](const char* member) { return sql::same_word(name, member); });
+}
+
+const adapters::DatabaseColumn* column_named(const std::vector<adapters::DatabaseColumn>& columns,
+                                             const std::string& name) {
+    return sql::find_named(columns, name, &adapters::DatabaseColumn::name);
 }
 
 bool is_masked_name(const std::vector<record::Mask>& masks, const std::string& name) {
@@ -73,6 +84,48 @@ Error undecided_name_error(const record::Stream& stream, const SourceTable& tabl
 
 bool masks_columns(const record::Stream& stream) {
     return std::ranges::any_of(stream.schema.masks, is_column_mask);
+}
+
+std::vector<record::Mask> masks_for_both_rows(const record::Stream& stream,
+                                              const std::vector<adapters::DatabaseColumn>& now) {
+    std::vector<record::Mask> masks = stream.schema.masks;
+    for (const record::Mask& mask : stream.schema.masks) {
+        const bool is_bare = !is_member_of_change(mask.path[0].name);
+        if (!is_bare && !is_column_mask(mask)) continue;
+        const adapters::DatabaseColumn* const column = column_named(now, mask.path[is_bare ? 0 : 1].name);
+        if (column == nullptr) continue;
+        const record::ColumnPath from =
+            is_bare ? sql::member_path(column->name) : path_in_row(mask.path[0].name.c_str(), column->name);
+        for (const char* row : row_members)
+            sql::copy_masks(masks, from, path_in_row(row, column->name));
+    }
+    return sql::missing_masks(masks, stream.schema.masks);
+}
+
+Status check_masks_apply(const record::Stream& stream, const adapters::DatabaseTable& table, bool is_first,
+                         const std::string& source) {
+    const std::vector<record::Mask>& masks = stream.schema.masks;
+    for (const record::Mask& mask : masks) {
+        const bool is_bare = !is_member_of_change(mask.path[0].name);
+        if (!is_bare && !is_column_mask(mask)) continue;
+        const std::size_t step = is_bare ? 0 : 1;
+        const std::string& name = mask.path[step].name;
+        const adapters::DatabaseColumn* const column = column_named(table.columns, name);
+        // A column of the stream shows that the name is meant, as it is when several tables fill the stream.
+        if (column == nullptr && is_first && !is_read_name(stream.schema, name)) {
+            const std::string path = sql::quote_string(path_in_row("after", name).text);
+            return make_error(Errc::unsupported, maskless_column_error(stream, mask, table.name, source).detail,
+                              ". If other events have that member, keep the mask, and add a column FROM ", path);
+        }
+        if (column == nullptr || is_bare || mask.path.size() == 2 || column->mirrored.type == "JSON") continue;
+        const record::ColumnPath whole = path_in_row(mask.path[0].name.c_str(), name);
+        const auto hides_all = [&whole](const record::Mask& other) {
+            return other.path.size() <= whole.steps.size() && sql::paths_overlap(other.path, whole.steps);
+        };
+        if (std::ranges::none_of(masks, hides_all))
+            return Error{Errc::unsupported, opaque_column_error(stream, mask, table.name, whole, source).detail};
+    }
+    return {};
 }
 
 std::vector<record::Mask> follow_masked_names(const record::Stream& stream, SourceTable::KnownNames& known,

@@ -18,6 +18,15 @@ namespace weir::connect {
 // Whether the stream masks some columns of its rows, and not the whole rows.
 bool masks_columns(const record::Stream& stream);
 
+// Returns the masks that the stream lacks, although it masks that column in the other row, or by its bare name.
+std::vector<record::Mask> masks_for_both_rows(const record::Stream& stream,
+                                              const std::vector<adapters::DatabaseColumn>& now);
+
+// Refuses a mask that would hide nothing of `table`. `is_first`: the source has not inspected it before. Later, a mask
+// without a column may wait for a migration. Errors: unsupported.
+Status check_masks_apply(const record::Stream& stream, const adapters::DatabaseTable& table, bool is_first,
+                         const std::string& source);
+
 // Brings `known` up to the inspection `now`, and returns the masks that the stream needs for that. `before`: the
 // columns of the previous inspection.
 std::vector<record::Mask> follow_masked_names(const record::Stream& stream, SourceTable::KnownNames& known,

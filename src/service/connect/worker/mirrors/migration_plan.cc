@@ -128,6 +128,7 @@ class MirrorPlanner {
         for (Pair& pair : pairs_)
             TRY(pair.own != nullptr ? follow_type(pair) : follow_addition(pair));
         if (!undecided_.empty()) return undecided_columns();
+        TRY(check_masks_apply());
         return finish();
     }
 
@@ -365,6 +366,29 @@ class MirrorPlanner {
                           "ADD MASK (", sql::quote_string(sql::member_path(undecided_[0]->name).text),
                           " AS HASH). For clear text, run ", alter, join_with(additions, ", "), ". Then ",
                           resume_source_text(table_));
+    }
+
+    // Only a new source is sure that a mask without a column is a mistake. Later, one may wait for a migration.
+    Status check_masks_apply() const {
+        const std::string alter = concat("ALTER TABLE ", sql::quoted_if_needed(mirror_.name), ' ');
+        for (const record::Mask& mask : mirror_.schema.masks) {
+            const std::string& path = mask.path[0].name;
+            const auto pair = std::ranges::find_if(pairs_, [&path](const Pair& one) {
+                return one.own != nullptr && same_text(one.own->path[0].name, path);
+            });
+            const auto has_name = [&path](const Pair& one) { return same_text(one.name, path); };
+            if (pair == pairs_.end() && before_.empty() && std::ranges::none_of(pairs_, has_name))
+                return maskless_column_error(mirror_, mask, now_.name, table_.source);
+            if (pair == pairs_.end()) continue;
+            if (masks_.type_for(path, pair->type).empty())
+                return opaque_column_error(mirror_, mask, now_.name, sql::member_path(path), table_.source);
+            if (masks_.type_for(path, pair->own->declared_type()).empty())
+                return make_error(Errc::conflict, "MASK ", sql::quote_string(mask.path_text),
+                                  " cannot reach into column ", pair->own->name, ", which is not JSON in ",
+                                  mirror_.name, ". Run ", alter, "DROP COLUMN ", sql::quoted_if_needed(pair->own->name),
+                                  ", add it again as JSON, and then ", resume_source_text(table_));
+        }
+        return {};
     }
 
     // Returns a path that no other column has, and that has no mask of another name.

@@ -6,6 +6,7 @@
 #include "binder/tokens.h"
 #include "connect/worker/mirrors/migration_plan.h"
 #include "sql/column_paths.h"
+#include "sql/masks.h"
 
 #include <algorithm>
 #include <span>
@@ -48,6 +49,10 @@ std::vector<std::size_t> successors_of(const std::vector<MirroredColumn>& before
 
 bool is_remembered(const MaskHistory& history, const MirroredColumn& column) {
     return std::ranges::count(history.names, std::pair(column.name, column.path)) > 0;
+}
+
+std::string alter_of(const record::Stream& relation) {
+    return concat(relation.is_table() ? "ALTER TABLE " : "ALTER STREAM ", sql::quoted_if_needed(relation.name), ' ');
 }
 
 }  // namespace
@@ -132,6 +137,24 @@ std::string MirrorMasks::type_for(const std::string& path, const std::string& ty
         if (mask.path.size() == 1 && same_text(mask.path[0].name, path))
             return mask.kind == record::Mask::Kind::null ? type : "TEXT";
     return "";
+}
+
+Error maskless_column_error(const record::Stream& relation, const record::Mask& mask, const std::string& table,
+                            const std::string& source) {
+    return make_error(Errc::conflict, "MASK ", sql::quote_string(mask.path_text), " of ", relation.name,
+                      " names no column of ", table,
+                      ", so the column that it was meant for may be stored in clear text. Give that column its mask "
+                      "with ADD MASK, run ",
+                      alter_of(relation), sql::drop_masks_text({mask}), ", and then RESUME SOURCE ",
+                      sql::quoted_if_needed(source));
+}
+
+Error opaque_column_error(const record::Stream& relation, const record::Mask& mask, const std::string& table,
+                          const record::ColumnPath& column, const std::string& source) {
+    return make_error(Errc::conflict, "MASK ", sql::quote_string(mask.path_text), " of ", relation.name,
+                      " cannot reach into a column that is not JSON in ", table,
+                      ". Make it JSON there, or mask all of it with ", alter_of(relation), "ADD MASK (",
+                      sql::quote_string(column.text), " AS NULL). Then RESUME SOURCE ", sql::quoted_if_needed(source));
 }
 
 std::int64_t last_mask_warning_ms(const MaskHistory& history) {

@@ -43,6 +43,13 @@ class MirrorMasks {
     const std::int64_t now_ms_;
 };
 
+// The errors of a mask that would hide nothing, with the code `conflict`. The database's `table` lacks its column, or
+// that column has text, which a path does not enter. `column` is the path of the whole column.
+Error maskless_column_error(const record::Stream& relation, const record::Mask& mask, const std::string& table,
+                            const std::string& source);
+Error opaque_column_error(const record::Stream& relation, const record::Mask& mask, const std::string& table,
+                          const record::ColumnPath& column, const std::string& source);
+
 // Returns when the source last noticed something that warning_of_masks() reports, or 0.
 std::int64_t last_mask_warning_ms(const MaskHistory& history);
 // Returns "" if nothing has happened since `accepted_ms`.
