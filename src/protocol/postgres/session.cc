@@ -4,6 +4,7 @@
 #include "base/utf8.h"
 #include "binder/tokens.h"
 #include "record/json.h"
+#include "sql/statement.h"
 
 #include <algorithm>
 #include <set>
@@ -318,6 +319,13 @@ bool Session::shows(std::string_view severity) const {
 Checked<> Session::set_variable(std::string_view name, const std::optional<std::string>& value, bool is_local) {
     if (value && held_.count() > 0 && sql::same_word(name, customer_variable))
         return Problem{"25001", "weir.customer cannot filter the rows that this transaction has written; COMMIT first"};
+    // It would end at once, and the next query would show all customers. The statements of a script share a
+    // transaction.
+    if (value && is_local && savepoints_.empty() && sql::same_word(name, customer_variable) &&
+        !(script_ && sql::split_statements(script_->text).size() > 1))
+        return Problem{"25P01",
+                       "a local weir.customer ends with its transaction, and there is none, so it would filter no "
+                       "query; run BEGIN first"};
     TRY(variables_.set(name, value, is_local));
     if (value) notify("WARNING", "01000", unknown_setting_warnings(name));
     return {};

@@ -9,6 +9,8 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
+import pytest
+
 from support import kafka_port, postgres
 from support.customers import answer
 from support.harness import ROOT, Server, wait_for
@@ -483,6 +485,10 @@ def test_postgres_filters_by_weir_customer() -> None:
                         session.execute(setting, values)
                         assert postgres.rows(session, query) == own, setting
                     assert is_unfiltered(), setting
+                    with pytest.raises(postgres.driver().errors.NoActiveSqlTransaction):
+                        session.execute(setting, values)
+                script = session.execute("SET LOCAL weir.customer = '7'; " + query)
+                assert script.nextset() and script.fetchall() == own
                 for customer, want in ("7", own), ("8", [(8, OTHERS)]):
                     session.execute(f"SET weir.customer = {customer}")
                     assert session.execute(query, prepare=True).fetchall() == want
