@@ -271,6 +271,8 @@ void RequestParser::State::read_head() {
                 read_by_name(text.name(field), value);
         }
     }
+    // This is how nginx forwards by default, without any header of its own. A client of HTTP/1.0 closes anyway.
+    if (head.http10 && same_text(head.connection, "close")) head.is_forwarded = true;
     if (lengths > 0 && (lengths > 1 || !is_digits(length)))
         return fail(bad_request("Content-Length must be one number"));
     if (lengths > 0) head.content_length = beast->content_length() ? *beast->content_length() : 0;

@@ -23,7 +23,7 @@ def query_from_page(url, origin, *words):
 def test_proxy_one_line_is_enough_over_https():
     port = free_port()
     url = f"https://{HOST}:{port}"
-    with tempfile.TemporaryDirectory() as folder, Server() as server:
+    with tempfile.TemporaryDirectory() as folder, Server(extra=["--insecure"]) as server:
         cert, key = certificate(folder)
         with proxy(folder, server, port, f"ssl; ssl_certificate {cert}; ssl_certificate_key {key}"):
             status, body = curl(url + "/", "--cacert", cert, "-H", "Accept: text/html")
@@ -39,7 +39,7 @@ def test_proxy_over_plain_http_the_refusal_names_the_two_lines_that_help():
     port = free_port()
     url = f"http://{HOST}:{port}"
     with tempfile.TemporaryDirectory() as folder:
-        with Server() as server, proxy(folder, server, port):
+        with Server(extra=["--insecure"]) as server, proxy(folder, server, port):
             status, body = query_from_page(url, url)
         assert status == 403
         line, entry = re.findall(r"`([^`]+)`", json.loads(body)["detail"])
@@ -91,6 +91,8 @@ def test_proxy_a_server_without_keys_obeys_no_forwarded_request():
         assert server.sql("SELECT count(*) FROM s") == [[0]]
         assert server.request("GET", "/readyz", None, forwarded)[0] == 200
         port = free_port()
+        with tempfile.TemporaryDirectory() as folder, proxy(folder, server, port, lines="proxy_http_version 1.0;"):
+            assert curl(f"http://127.0.0.1:{port}/v1/sql", "-d", "DROP STREAM s")[0] == 403
         with tempfile.TemporaryDirectory() as folder, \
                 proxy(folder, server, port, lines="proxy_set_header X-Forwarded-For $remote_addr;"):
             made = server.cli("key", "add", "ops", "--role", "admin", "--token-file", server.data + "/d/weir.token",
