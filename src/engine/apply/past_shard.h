@@ -60,8 +60,9 @@ class PastShard {
     struct Wanted {
         ObjectId id;
         std::string name;
-        std::int64_t retain_ms = 0;  // at least
-        bool without_flow = false;   // only what it had: a table of its rows, or a stream of its events
+        std::int64_t retain_ms = 0;        // at least
+        bool without_flow = false;         // only what it had: a table of its rows, or a stream of its events
+        bool is_per_customer_now = false;  // it has got that clause since, so its copy needs one too
     };
     using Send = std::function<Status(UndoStep::Body&&)>;
     // Whether it is computed again. Any other object gets its events and rows as they are.

@@ -483,3 +483,12 @@ def test_undo_restores_no_definition_that_lacks_the_last_mask():
         vault.undo(server, "s")
         assert server.post("s", '{"card": "new"}')[0] == 200
         assert server.sql("SELECT card FROM s ORDER BY _append_time") == [["old"], [None]]
+
+
+def test_undo_closes_the_copy_of_a_stream_that_has_become_per_customer():
+    with Vault() as vault, Server(env=vault.env) as server:
+        wait_for_state(server, "running")
+        run(server, "CREATE STREAM s (org INTEGER)", "INSERT INTO s VALUES (8)", "DELETE FROM s WHERE org = 8",
+            "ALTER STREAM s SET PER CUSTOMER (org)")
+        vault.undo(server, "s", "--as", "earlier")
+        assert b"PER CUSTOMER (org) SUSPENDED" in server.request("GET", "/v1/definitions?name=earlier")[2]

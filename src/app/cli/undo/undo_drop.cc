@@ -201,11 +201,19 @@ class DropUndo {
         return sent.error().detail;
     }
 
+    bool is_per_customer_now(ObjectId id) const {
+        const LiveShard::Object* const now = undo_.live.find(id);
+        if (now == nullptr) return false;
+        const auto create = sql::parse_as<sql::CreateStream>(now->statement);
+        return create && !create.value().customers.column.empty();
+    }
+
     Status restore(Part& part) {
         for (const ObjectId source : sources_of(part))
             if (part.obstacle.empty() && find(source) != nullptr) part.obstacle = obstacle_in(source);
         if (part.obstacle.empty() && !part.is_there)
-            part.obstacle = TRY(try_to_send({part.def->id, part.line.name, undo_.retain_ms}));
+            part.obstacle = TRY(
+                try_to_send({part.def->id, part.line.name, undo_.retain_ms, false, is_per_customer_now(part.def->id)}));
         if (newer_ && &part == parts_.data()) {
             if (!part.obstacle.empty())
                 return make_error(

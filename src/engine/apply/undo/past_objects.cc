@@ -115,8 +115,9 @@ sql::CustomerClause clause_of_flow_copy(const Definitions& past, ObjectId flow) 
 }
 
 // The same for a copy that has no inputs. Without a clause, every reader could read the customers' rows in it.
-sql::CustomerClause clause_of_event_copy(const Definitions& past, const record::Stream& def) {
-    if (def.schema.columns.empty() || !has_customer_rows(past, def.name, Shown::rows)) return {};
+sql::CustomerClause clause_of_event_copy(const Definitions& past, const record::Stream& def, bool is_per_customer_now) {
+    if (def.schema.columns.empty() || !(is_per_customer_now || has_customer_rows(past, def.name, Shown::rows)))
+        return {};
     const std::string column = CustomerAccess::find(*past.objects, def.id).value_or(CustomerAccess()).column;
     return {sql::CustomerClause::Kind::suspended, column.empty() ? def.schema.columns[0].name : column};
 }
@@ -136,7 +137,8 @@ Result<std::string> wanted_statement(const Definitions& past, const record::Stre
     if (wanted.without_flow) create.query.reset();
     // A copy is closed to customers. So are derived events without their flow, because nothing could check them.
     if (needs_clause)
-        create.customers = create.query ? clause_of_flow_copy(past, def.id) : clause_of_event_copy(past, def);
+        create.customers = create.query ? clause_of_flow_copy(past, def.id)
+                                        : clause_of_event_copy(past, def, wanted.is_per_customer_now);
     return sql::definition(std::move(create));
 }
 
