@@ -19,6 +19,21 @@ SELECT first(state) AS f, last(state) AS l, last(state ORDER BY id) AS by_id, ar
 SELECT first(state) AS f, last(state) AS l FROM s NOT INDEXED WHERE id = 1;
 --> f | l
 --> "new" | "sent"
+CREATE VIEW plain AS SELECT * FROM s;
+CREATE VIEW named (k, v, at) AS SELECT * FROM plain;
+SELECT first(state) AS f, last(state) AS l FROM (SELECT ts, state FROM s WHERE id = 1);
+--> f | l
+--> "new" | "sent"
+SELECT k, first(v) AS f, last(v) AS l FROM named WHERE k = 1 GROUP BY k;
+--> k | f | l
+--> 1 | "new" | "sent"
+WITH x AS (SELECT id + 1, p.state, ts FROM plain p JOIN states USING (id) WHERE id = 1) SELECT * FROM (SELECT last(state) AS l FROM x);
+--> l
+--> "sent"
+-- The columns that break those ties never show.
+SELECT * FROM named WHERE v = (SELECT last(v) FROM named WHERE k = 2);
+--> k | v | at
+--> 2 | "other" | "2026-01-01T00:00:00.000Z"
 SELECT last(state) AS l FROM copied WHERE id = 1;
 --> l
 --> "sent"

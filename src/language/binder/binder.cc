@@ -7,6 +7,7 @@
 #include "base/text.h"
 #include "binder/doubts.h"
 #include "binder/tokens.h"
+#include "binder/typing/carried_order.h"
 #include "binder/typing/corrections.h"
 #include "binder/typing/decimals.h"
 #include "binder/typing/equality.h"
@@ -162,6 +163,7 @@ struct Outputs {
     const Select* select = nullptr;
     Determinants keys = {};
     std::vector<std::size_t> aliased = {};  // the columns that its other clauses can read by their names
+    Carriers carriers = {};
 
     void keep_all_digits(TypedTree& typed) {
         for (std::size_t c = 0; c < values.size(); ++c) {
@@ -200,6 +202,8 @@ class Binder {
     Binder(const syntax::Tree& tree, int semantics, const FindShape* find, std::span<const Argument> arguments = {},
            std::string_view zone = {}, bool is_flow = false)
         : tree_(tree), typed_(tree, semantics, find != nullptr && !is_flow, arguments, zone), find_(find) {}
+
+    CarriedOrder& carried_order() { return carried_; }
 
     Result<RewrittenQuery> statement(const Query& whole) {
         Node* all = typed_.part({0, whole.span.last});
@@ -520,6 +524,36 @@ class Binder {
         });
     }
 
+    std::string order_for(const Node& node, const Scope& scope) {
+        std::string order = scope.event_order();
+        if (order.empty() || !node.calls({"first", "last", "arg_max", "arg_min"})) return order;
+        carried_.note_call(scope.sources.front());
+        return order + carried_.keys_of(scope.sources.front());
+    }
+
+    // Returns the carriers of a query's rows, and gives it the carried columns if a reader has asked for them.
+    Carriers carry_order(const Query& whole, const Scope& scope, const syntax::CommonTable* common, Node& owner) {
+        const Select& one = *whole.selects[0];
+        const auto aggregates = [](const syntax::Item& item) {
+            return item.value != nullptr && contains(*item.value, is_aggregate);
+        };
+        if (whole.selects.size() > 1 || scope.sources.empty() || std::ranges::any_of(one.items, aggregates)) return {};
+        Carriers carriers = CarriedOrder::carriers_of(one, scope.sources.front());
+        if (!carried_.carries(carriers)) return carriers;
+        const auto add_behind = [this](std::size_t token, const std::string& text, Node& to) {
+            const Node& place = *typed_.part({token, token + 1});
+            if (!text.empty())
+                to.holes.push_back({place.source.substr(place.source.size()), typed_.verbatim(text, place)});
+        };
+        add_behind(one.items_end - 1, carried_.items_of(one, scope.sources.front()), owner);
+        if (common == nullptr || common->columns.empty()) return carriers;
+        std::size_t closing = whole.span.first - 1;  // of the list of its columns
+        while (tree_.tokens[closing].text != ")")
+            --closing;
+        add_behind(closing - 1, concat(", ", carried_columns), *common_of(*common).owner);
+        return carriers;
+    }
+
     void convert(Node& node, const Scope& scope) {
         if (!converts_) return;
         TypeSet given;  // conversions do not keep this mark
@@ -530,7 +564,7 @@ class Binder {
             convert_times_of_day(typed_, node);
             compare_exact_parameters(typed_, node);
             given = node.type & of::given;
-            convert_operands(typed_, node, scope.event_order());
+            convert_operands(typed_, node, order_for(node, scope));
         }
         convert_comparisons(typed_, node);
         node.type.bits |= given.bits;
@@ -832,6 +866,7 @@ class Binder {
         unite_decimals(branches, owner, is_recursive);
         unite_spellings(branches, owner);
         outputs = combined(branches);
+        outputs.carriers = carry_order(whole, scopes.front(), common, owner);
         if (branches.size() == 1 && &whole != outermost_ && outputs.is_whole && converts_)
             outputs.keys = result_keys(tree_, scopes.front(), whole, is_aggregate);
         intersect_first(whole, owner);
@@ -889,6 +924,7 @@ class Binder {
     static Source source_from(const Outputs& outputs, std::string qualifier) {
         Source source{std::move(qualifier), outputs.columns, outputs.is_whole};
         source.keys = outputs.keys;
+        source.carriers = outputs.carriers;
         for (Column& column : source.columns)
             column.type = common_type(column.type);
         return source;
@@ -1207,6 +1243,7 @@ class Binder {
         for (const Source& source : scope.sources) {
             if (!qualifier.empty() && !same_word(source.qualifier, qualifier)) continue;
             is_found = true;
+            carried_.note_star(scope, one, source);
             outputs.is_whole = outputs.is_whole && source.is_known;
             if (!source.series_name.empty() && (!qualifier.empty() || scope.sources.size() == 1)) {
                 outputs.add({source.series_name, source.columns[0].type, false, false, {}, source.columns[0].bucket},
@@ -1509,13 +1546,19 @@ class Binder {
     std::set<const Expr*> result_names_;
     std::map<const Expr*, const Expr*> aliased_;  // names that are printed as the items they stand for
     std::size_t expansions_ = 0;
+    CarriedOrder carried_;
 };
 
 }  // namespace
 
 Result<RewrittenQuery> bind_query(const syntax::Tree& tree, const Query& query, const FindShape& find,
                                   std::span<const Argument> arguments, std::string_view zone) {
-    return Binder(tree, semantics_newest, &find, arguments, zone).statement(query);
+    Binder first(tree, semantics_newest, &find, arguments, zone);
+    Result<RewrittenQuery> bound = first.statement(query);
+    if (!bound || !first.carried_order().settle()) return bound;
+    Binder second(tree, semantics_newest, &find, arguments, zone);
+    second.carried_order() = std::move(first.carried_order());
+    return second.statement(query);
 }
 
 Result<BoundExpression> bind_expression(const syntax::Tree& tree, const Expr& expr, const TableShape& shape,

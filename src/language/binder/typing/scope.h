@@ -34,6 +34,10 @@ struct Column {
 // entry without columns says that there is only one row.
 using Determinants = std::vector<std::vector<std::size_t>>;
 
+// The subqueries through which the order of a stream's events could reach a reader, the innermost first
+// (carried_order.h).
+using Carriers = std::vector<const syntax::Select*>;
+
 // An entry of FROM.
 struct Source {
     std::string qualifier;  // the alias, else the name
@@ -47,6 +51,7 @@ struct Source {
     std::string event_clock = {};  // as in TableShape
     bool only_filters = false;     // SEMI JOIN or ANTI JOIN
     bool runs_in_exists = false;   // such a table of a query, which bare names outside of its ON do not read
+    Carriers carriers = {};
 
     const Column* find(std::string_view name) const { return find_named(columns, name, &Column::name); }
     // As SQLite calls it.
