@@ -24,6 +24,7 @@
 #include "record/batch.h"
 #include "record/identity.h"
 #include "sql/topic.h"
+#include "store/flow_format.h"
 
 #include <algorithm>
 #include <utility>
@@ -124,7 +125,10 @@ Status Applier::apply(log::Committed&& committed) {
     assert_indexes();
     counters_.entries.fetch_add(1, std::memory_order_relaxed);
     flows_->note_entry();
-    unwritten_bytes_ += committed.buffer ? committed.buffer->plain_bytes() : committed.place.length;
+    const std::uint64_t entry_bytes = committed.buffer ? committed.buffer->plain_bytes() : committed.place.length;
+    unwritten_bytes_ += entry_bytes;
+    flows_->begin_growth(entry_bytes);
+    const store::FlowFormatScope limits_of(present_.format);
     const bool is_new_term = committed.term != applied_term();
     std::shared_ptr<std::string> bytes;  // of a command that is not in memory
     if (committed.is_command && !committed.buffer) {
@@ -141,6 +145,7 @@ Status Applier::apply(log::Committed&& committed) {
         checkpoints_.add_log_bytes(bytes ? bytes->size() : committed.buffer->bytes);
         held_.push_back(bytes ? std::shared_ptr<const void>(std::move(bytes)) : std::move(committed.buffer));
     }
+    flows_->end_skips();
     if (present_.format >= since::log_history) position_.add_to_history(committed.is_command);
     if (is_new_term && recovered_ && outputs_.term_began) {  // in line with the answers to statements
         const log::ControlDone tell = [this, term = applied_term()](LogIndex, const Status&) {
@@ -220,7 +225,7 @@ std::uint64_t Applier::disk_space_wanted() const {
 }
 
 bool Applier::must_wait() {
-    if (disk_space_->gets_room_after(applied())) return false;
+    if (disk_space_->gets_room_after(applied()) || flows_->skips()) return false;
     return is_full() || (flows_->has_builds() && recovered_ &&
                          (flows_->is_build_behind() || (!disk_space_->has_room() && !paused_)));
 }
@@ -273,7 +278,9 @@ Status Applier::apply_batch(const log::BatchSection& section, const log::EntryBu
 Status Applier::spill_views() {
     fed_bytes_ = 0;
     // What is written here needs no sync, so that it can be less at once.
-    const std::uint64_t most = free_memory_.is_tight() ? options_.checkpoint_dirty_bytes / 2 : dirty_bytes_max();
+    std::uint64_t most = free_memory_.is_tight() ? options_.checkpoint_dirty_bytes / 2 : dirty_bytes_max();
+    // The room that is kept for unwritten state is a worst case, so a short disk takes it in small parts.
+    if (disk_space_->is_short()) most = std::min<std::uint64_t>(most, fed_bytes_max);
     if (dirty_bytes() < most || !has_disk_space()) return {};
     counters_.spills.fetch_add(1, std::memory_order_relaxed);
     checkpoints_.want();
@@ -574,6 +581,7 @@ Status Applier::sync_logs() {
 
 Result<std::int64_t> Applier::settle(bool force) {
     assert_indexes();
+    const store::FlowFormatScope limits_of(present_.format);
     const std::int64_t now_us = clock_.monotonic_us();
     const bool has_room = has_disk_space();
     // On a full disk, old files are removed at once, even if a query may still want them.
@@ -640,7 +648,7 @@ Result<std::int64_t> Applier::settle(bool force) {
     if (recovered_ && has_room && !paused_ && options_.measures_sizes) TRY(upkeep_->measure());
     TRY(ids_->begin_job());
     const bool is_purging = recovered_ && TRY(purge_->step(now_us, has_room));
-    if (recovered_ && !checkpoints_.is_running() && (!checkpoint_is_current() || is_copy_due())) {
+    if (recovered_ && !checkpoints_.is_running() && !flows_->skips() && (!checkpoint_is_current() || is_copy_due())) {
         if (checkpoints_.is_due(now_us, checkpoint_every_us) || reclaims || is_copy_due() || ids_->need_checkpoint() ||
             database_->undo().needs_checkpoint() || dirty_bytes() >= options_.checkpoint_dirty_bytes) {
             TRY(begin_checkpoint());
@@ -650,7 +658,7 @@ Result<std::int64_t> Applier::settle(bool force) {
     if (reclaims) tell_owed_disk_space(unwritten());
     if (database_->holds_readers()) return 5'000;
     if (!has_room) return 100'000;
-    if (is_migrating) return 0;
+    if (is_migrating || flows_->skips()) return 0;
     if (build_due_us != INT64_MAX) return std::max<std::int64_t>(0, build_due_us - clock_.monotonic_us());
     if (const auto due_us = upkeep_->due_in_us(); due_us && !paused_) return std::min(*due_us, rewrite_look_us);
     if (unsettled_) return std::max<std::int64_t>(1000, last_rows_us_ + rows_every_us - now_us);
@@ -693,6 +701,7 @@ void Applier::begin_reads(std::int64_t now_us) {
     outputs_.applied(applied());
     for (const auto& [id, stream] : streams_)
         if (!stream->ids_told) ids_->tell_known_ids(*stream);
+    flows_->end_replay();
     last_rows_us_ = now_us;
     checkpoints_.restart_timer(now_us);
     // A long replay must not be repeated by the next crash.

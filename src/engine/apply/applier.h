@@ -154,6 +154,12 @@ struct DiskCut {
     std::string mark = {};  // for the archive, encoded; empty: there is none, or nothing will be removed
 };
 
+// What has happened while apply slept in the midst of an entry.
+struct Awaited {
+    const std::deque<log::Committed>* queue = nullptr;  // the committed entries that are not applied. Null: a stop
+    bool is_checkpoint_done = false;                    // checkpoint_done() comes after the entry
+};
+
 class DiskSpace;
 class FieldSampler;
 class PastShard;
@@ -190,6 +196,10 @@ class Applier {
         // Asked until the write-ahead log has no file left that it had at the first call with this index.
         // `is_urgent`: even if nodes that are away will need a copy for it.
         std::function<bool(LogIndex, bool is_urgent)> clear_log = {};
+        // A flow waits until this many bytes are free (flows/disk_waits.cc). Sleeps a moment. Null: no flow waits.
+        std::function<Awaited(std::uint64_t wanted_bytes)> await_room = {};
+        // A leader proposes it even before recovered(), and then with this append time. Others ignore it.
+        std::function<void(const log::StopFlow&, std::int64_t append_ms)> flow_must_stop = {};
     };
 
     // Opens the shard at its checkpoint. Errors: corrupt (says what and what to do), io, disk_full.

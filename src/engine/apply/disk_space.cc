@@ -9,10 +9,9 @@ namespace {
 
 constexpr std::uint64_t disk_copies_of_rows = 2;   // SQLite's log and view.db
 constexpr std::uint64_t disk_copies_of_state = 3;  // drafts and the state store, whose pages are two thirds full
-// Admission leaves room for state of up to `admitted_growth` times the size of the events. No space was reserved for
-// more, and a write that runs out of space cannot be abandoned. So any further state is assumed to become the most
-// wasteful kind of rows, which overflow their pages.
-constexpr std::uint64_t admitted_growth = 4, more_copies_of_unadmitted_rows = 4;
+// No space was reserved for state beyond DiskSpace::admitted_growth, and a write that runs out of space cannot be
+// abandoned. So such state is assumed to become the most wasteful kind of rows, which overflow their pages.
+constexpr std::uint64_t more_copies_of_unadmitted_rows = 4;
 constexpr std::int64_t reclaim_every_us = 100'000;
 
 }  // namespace

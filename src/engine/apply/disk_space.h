@@ -5,7 +5,7 @@
 //   no room    checkpoints wait, and rows too unless they fit alone; an entry that frees space is written anyway
 //
 // Admission leaves owed_bytes() free beside its own estimate (replica/disk_budget.h). So apply runs out of room only if
-// others fill the disk, or if a flow makes much more of one request than that estimate.
+// others fill the disk, or if a flow makes much more of one request than that estimate (flows/disk_waits.cc).
 //
 // Owner: the apply thread.
 #pragma once
@@ -30,6 +30,9 @@ struct Unwritten {
 
 class DiskSpace {
   public:
+    // Admission leaves room for state of up to this many times the size of the events.
+    static constexpr std::uint64_t admitted_growth = 4;
+
     struct Options {
         std::string dir;
         std::uint64_t min_bytes = 0;      // what apply leaves free; 0: there is always room

@@ -37,4 +37,28 @@ Result<bool> may_drop_early(os::Disk& disk, const std::string& wal_dir, const st
     return true;
 }
 
+Status QueuedEnds::read(os::Disk& disk, const std::string& wal_dir, const std::deque<log::Committed>& queue) {
+    using Kind = QueuedEnd::Kind;
+    for (const log::Committed& entry : queue) {
+        if (entry.index <= read_through) continue;
+        read_through = entry.index;
+        if (!entry.is_command) continue;
+        std::string bytes;
+        if (!entry.buffer) bytes = TRY(log::read_entry(disk, wal_dir, entry.place));
+        const auto decoded = TRY(entry.buffer ? log::decode_entry(*entry.buffer) : log::decode_entry(bytes));
+        last_append_ms = std::max(last_append_ms, decoded.append_time_ms);
+        for (const log::Section& section : decoded.sections) {
+            if (const auto* stop = std::get_if<log::StopFlow>(&section))
+                all.push_back({Kind::stop, stop->flow, entry.index});
+            may_be_protected = may_be_protected || may_protect(section);
+            if (may_be_protected) continue;
+            if (const auto* drop = std::get_if<log::DropView>(&section))
+                all.push_back({Kind::drop, drop->id, entry.index});
+            if (const auto* drop = std::get_if<log::DropStream>(&section))
+                all.push_back({drop->with_views ? Kind::drop_with_readers : Kind::drop, drop->id, entry.index});
+        }
+    }
+    return {};
+}
+
 }  // namespace weir::apply

@@ -12,6 +12,7 @@
 #include "durable/field_sampler.h"
 #include "os/thread.h"
 #include "record/overflows.h"
+#include "store/flow_format.h"
 
 #include <algorithm>
 #include <utility>
@@ -53,6 +54,7 @@ Status write_row_view(store::Database& database, ObjectId id, RowFlow& rows) {
 }  // namespace
 
 Status Applier::commit_rows(bool durable) {
+    const store::FlowFormatScope limits_of(present_.format);
     TRY(flush_logs());
     // SQLite may hold this index from before a restart, and not durably: a checkpoint must sync it all the same.
     // A replay that has written the rows of tables again can commit them here too.

@@ -230,6 +230,11 @@ class Applier::Sections {
         return answer({});
     }
 
+    Status operator()(const log::StopFlow& stop) {
+        if (View* view = find_view(stop.flow)) TRY(self_.flows_->stop_for_disk(*view));
+        return answer({});
+    }
+
     Status operator()(const log::ObjectPut& put) {
         if (put.kind == deletion_kind_name) {
             TRY(self_.purge_->add(put, append_ms_));
@@ -320,7 +325,7 @@ class Applier::Sections {
             TRY(self_.flows_->migrate_tables());
         // Formats 7 and 8 change what a row view does at a limit, and each replica builds at its own pace. So all
         // builds must have read the earlier events before the format changes.
-        if (raise.to >= since::oversized_rows) TRY(self_.flows_->catch_up_row_builds(raise.to >= since::retractions));
+        if (raise.to >= since::oversized_rows) TRY(self_.flows_->catch_up_builds(raise.to));
         if (self_.present_.format < since::retractions && raise.to >= since::retractions)
             TRY(self_.flows_->note_earlier_deletions());
         const bool resolves_schemas =

@@ -45,6 +45,9 @@ constexpr Format sent_doubt_rules = Format::v11;  // a query for another shard s
 // log::Retract; journals trace derived events; views remember which results a DELETE has kept; only the builds behind a
 // flow refuse an Erase.
 constexpr Format retractions = Format::v11;
+// Format 11: limits.
+constexpr Format stops_for_disk = Format::v11;  // the entry StopFlow
+constexpr Format long_patterns = Format::v11;   // all flows have the limits of queries on LIKE and regular expressions
 
 // Format 11: masks.
 constexpr Format masked_names = Format::v11;  // the name of a masked stream stays reserved after its DROP or RENAME

@@ -27,7 +27,7 @@ constexpr int partitions_max = 256;
 constexpr std::size_t streams_max = 20'000;              // above: CREATE is refused
 constexpr std::size_t definitions_bytes_max = 16 * mib;  // SQL of all streams; above: CREATE and ALTER are refused
 constexpr std::size_t views_max = 1'000;
-constexpr std::size_t sql_bytes_max = 100'000;    // one statement; above: refused
+constexpr std::size_t sql_bytes_max = 100'000;    // one statement that defines something; above: refused
 constexpr std::size_t saved_queries_max = 1'000;  // above: refused
 constexpr std::size_t saved_query_sql_bytes_max = 64 * kib;
 constexpr std::size_t saved_query_description_bytes_max = 4 * kib;
@@ -49,7 +49,10 @@ constexpr std::size_t inbox_bytes_max = 96 * mib;        // queue 1, door to adm
 constexpr std::size_t apply_queue_bytes_max = 64 * mib;  // queue 2; beyond it apply reads the write-ahead log
 static_assert(inbox_bytes_max > body_bytes_max);
 
-// Queries
+// Queries, and changes of rows
+constexpr std::size_t query_bytes_max = 16 * mib;  // of the text, which may have a whole event as a literal
+constexpr std::size_t query_tokens_max = 250'000;  // each takes some hundred bytes while the text is read
+constexpr std::size_t query_parameters_max = 65'535;
 constexpr std::int64_t sql_timeout_ms_default = 10'000;
 constexpr std::int64_t sql_rows_all = INT64_MAX;     // as a row limit: there is none
 constexpr std::int64_t sql_first_rows = 10'000;      // what a screen shows, and the most that a token gets

@@ -34,6 +34,8 @@ constexpr int quiet_try_casts = 12;
 constexpr int oversized_elements_left_out = 12;
 // Division, %, ||, random() and a few more give the results that people mean (binder/typing/corrections.h).
 constexpr int corrected_results = 12;
+// An expression can have long chains of OR, AND and CASE, and constant patterns as long as those of a query.
+constexpr int long_expressions = 12;
 
 // A flow can read _value without a search (sql/flow_searches.h).
 constexpr int value_without_search = 11;

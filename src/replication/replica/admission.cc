@@ -230,6 +230,13 @@ void Admission::on_message(AdmissionMessage&& any) {
         void operator()(message::Control&& m) const {
             // Apply would take the events of the same entry after it.
             m.alone = m.alone || log::leading_mark_bytes(m.section) > 0 || log::ids_changed_by(m.section).has_value();
+            if (m.early_append_ms && self.leading_ && !self.recovered_) {
+                CHECK(self.pending_ == nullptr);
+                self.pending_ = std::make_unique<Pending>();
+                self.pending_->append_ms = *m.early_append_ms;
+                self.add_control(std::move(m));
+                return self.seal_and_propose();
+            }
             self.controls_.push_back(std::move(m));
         }
         void operator()(message::Leading&& m) const {
@@ -253,7 +260,7 @@ void Admission::on_message(AdmissionMessage&& any) {
             self.recovered_ = true;
             if (self.options_.event_costs) self.throttle_.set_costs(self.options_.event_costs());
             // Apply may tell this before the raft loop tells of the commit. Its ids would look as if in flight.
-            if (self.leading_) self.committed_ = std::max(self.committed_, LogIndex(self.next_index_.value - 1));
+            if (self.leading_) self.committed_ = std::max(self.committed_, LogIndex(self.first_index_.value - 1));
         }
         void operator()(message::StreamDefined&& m) const { self.define(std::move(m.stream)); }
         void operator()(message::StreamAltered&& m) const {

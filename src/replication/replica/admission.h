@@ -90,6 +90,8 @@ struct Control {
     log::ControlDone applied;
     bool alone = false;  // the entry's index becomes an id: nothing else may give one
     std::optional<Relay> relay = std::nullopt;
+    // Set if apply cannot recover without it. Until `Recovered`, the entry gets this append time.
+    std::optional<std::int64_t> early_append_ms = std::nullopt;
 };
 struct Leading {  // the raft loop: this node leads from here
     LogIndex next_index;

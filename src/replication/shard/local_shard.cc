@@ -263,6 +263,8 @@ class Shard final : public LocalShard {
     bool clear_log(LogIndex purge, bool is_urgent);
     void apply_thread();
     Status run_apply();
+    Status take_apply_messages(bool may_look_ahead);
+    apply::Awaited await_room(std::uint64_t wanted_bytes);
     bool is_awaited() const { return awaited_ > visible().value; }
     Result<std::int64_t> settle_rows(bool is_drained);
     void checkpoint_thread();
@@ -290,6 +292,8 @@ class Shard final : public LocalShard {
     std::string dir_, wal_dir_;
     DiskReserve disk_reserve_;
     DiskWatch disk_watch_{clock_};
+    std::deque<log::Committed> unapplied_;  // the apply thread's: what it has taken from its inbox
+    std::vector<ApplyMessage> apply_messages_;
     std::atomic<std::uint64_t> frees_at_{0};  // the last entry that frees disk space
     std::atomic<std::uint64_t> last_drop_{0};
     // The free space that the last request that did not fit would have needed, and the time at which that need expires.
@@ -629,6 +633,12 @@ apply::Applier::Outputs Shard::applier_outputs(
             apply_inbox_.interrupt();
         });
     };
+    out.await_room = [this](std::uint64_t wanted_bytes) { return await_room(wanted_bytes); };
+    out.flow_must_stop = [this](const log::StopFlow& stop, std::int64_t append_ms) {
+        replica::message::Control control = replica::control_of(stop, /*alone=*/true);
+        control.early_append_ms = append_ms;
+        tell_admission(std::move(control));
+    };
     out.clear_log = [this](LogIndex purge, bool is_urgent) { return clear_log(purge, is_urgent); };
     out.repair_run = [this](apply::RepairJob&& job) {
         repair_thread_ = os::start_thread("weir-repair", [this, job = std::move(job)] {
@@ -952,24 +962,46 @@ void Shard::fail(const char* what, const Error& error) {
     options_.replication->damaged(error);
 }
 
-Status Shard::run_apply() {
+// In the midst of an entry, applier_ cannot take other messages, so they wait for run_apply().
+apply::Awaited Shard::await_room(std::uint64_t wanted_bytes) {
+    flusher_->want_disk_space(wanted_bytes);
+    waits_for_disk_space_ = true;
+    (void)os::Progress().wait_for(1, std::chrono::milliseconds(100));
+    if (finish_) return {};
+    (void)take_apply_messages(false);  // only looking ahead can fail
+    const auto is_done = [](const ApplyMessage& one) { return std::holds_alternative<apply::CheckpointDone>(one); };
+    return {&unapplied_, std::ranges::any_of(apply_messages_, is_done)};
+}
+
+Status Shard::take_apply_messages(bool may_look_ahead) {
     std::vector<ApplyMessage> messages;
-    std::deque<log::Committed> entries;
+    (void)apply_inbox_.drain_held(messages);
+    for (ApplyMessage& message : messages) {
+        auto* const entry = std::get_if<log::Committed>(&message);
+        if (entry == nullptr) {
+            apply_messages_.push_back(std::move(message));
+            continue;
+        }
+        unapplied_.push_back(std::move(*entry));
+        if (may_look_ahead && TRY(apply::may_drop_early(disk_, wal_dir_, unapplied_)))
+            TRY(applier_->look_ahead(unapplied_.back()));
+    }
+    return {};
+}
+
+Status Shard::run_apply() {
+    std::deque<log::Committed>& entries = unapplied_;
     std::int64_t wait_us = 0;
     bool is_last = false;  // the checkpoint that is wanted: from there on nothing changes by itself
     while (!finish_) {
-        if (entries.empty() || applier_->must_wait()) {
+        if (apply_messages_.empty() && (entries.empty() || applier_->must_wait())) {
             const bool is_soon = applier_->rows_wait() && wait_us <= apply_sleep_us_max && !is_awaited();
             const std::size_t enough_bytes = applier_->is_unread() ? unread_bytes_min : apply_bytes_min;
             apply_inbox_.wait_for(std::chrono::microseconds(wait_us), is_soon ? enough_bytes : 0);
         }
-        messages.clear();
-        (void)apply_inbox_.drain_held(messages);
-        for (auto& message : messages) {
-            if (auto* entry = std::get_if<log::Committed>(&message)) {
-                entries.push_back(std::move(*entry));
-                if (TRY(apply::may_drop_early(disk_, wal_dir_, entries))) TRY(applier_->look_ahead(entries.back()));
-            } else if (auto* finished = std::get_if<apply::CheckpointDone>(&message)) {
+        TRY(take_apply_messages(true));
+        for (auto& message : std::exchange(apply_messages_, {})) {
+            if (auto* finished = std::get_if<apply::CheckpointDone>(&message)) {
                 applier_->checkpoint_done(std::move(*finished));
             } else if (auto* watch = std::get_if<log::Watch>(&message)) {
                 applier_->watch(std::move(*watch));

@@ -181,6 +181,10 @@ struct Flush {
 struct ViewLive {
     ObjectId view;
 };
+// The leader's disk has no room for what this flow makes. It stops, with the flows behind it. Needs format 11.
+struct StopFlow {
+    ObjectId flow;
+};
 
 // The leader's clock followed a wall clock that was far ahead. What was appended before is younger than append times
 // say. One that ends in its entry's future was only seen: the leader follows it ten minutes later, a restart at once.
@@ -340,7 +344,7 @@ using Section =
     std::variant<BatchSection, CountsSection, CatalogPut, CatalogDrop, DefineStream, DefineView, DropStream, DropView,
                  RenameStream, Retain, Tick, Flush, ViewLive, ObjectPut, ObjectDrop, Leap, Relayed, Produced,
                  NewProducer, Trim, Remove, Compact, RaiseFormat, GroupGeneration, GroupEpoch, GroupCommit, GroupDrop,
-                 Transaction, StagingStep, ActivityRows, Erase, Mark, Undo, RenameView, Refresh, Retract>;
+                 Transaction, StagingStep, ActivityRows, Erase, Mark, Undo, RenameView, Refresh, Retract, StopFlow>;
 
 struct Entry {
     std::int64_t append_time_ms = 0;

@@ -293,7 +293,7 @@ Status Applier::Flows::alter(Stream& stream, const record::StreamPtr& def, const
     TRY(check_gained_paths(stream, def->schema));
     std::optional<FlowPlan> plan = own == nullptr ? std::nullopt : TRY(plan_other_select(change, create));
     if (change.rewrites_rows) {
-        if (own->stopped()) return make_error(Errc::conflict, def->name, " has ", own->state.text());
+        if (own->state.is_stopped()) return make_error(Errc::conflict, def->name, " has ", own->state.text());
         TRY(own->table->check_room_for(def->schema));
         TRY(self_.write_dirty_rows(*own));  // while its rows and its SQL table still have the old columns
     }

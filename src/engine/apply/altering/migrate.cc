@@ -31,7 +31,8 @@ Result<std::vector<ObjectId>> Applier::Flows::plan_migration(const Stream& strea
     }
     for (const ObjectId id : ids)
         for (const View* source : self_.views_.at(id)->followed)
-            if (source->stopped()) return make_error(Errc::conflict, source->name, " has ", source->state.text());
+            if (source->state.is_stopped())
+                return make_error(Errc::conflict, source->name, " has ", source->state.text());
     return ids;
 }
 

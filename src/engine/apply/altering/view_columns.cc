@@ -113,7 +113,7 @@ Result<FlowPlan> Applier::Flows::plan_again(const View& view) const {
 
 // Each aggregate that is not new must find its state, or it would silently begin again.
 Status Applier::Flows::check_carried(const View& old, const FlowPlan& next, bool may_change_where) const {
-    if (old.stopped())
+    if (old.state.is_stopped())
         return make_error(Errc::conflict, old.name, " has stopped, so its columns cannot be changed: use CREATE OR ",
                           "REPLACE MATERIALIZED VIEW");
     const FlowPlan planned = TRY(plan_again(old));

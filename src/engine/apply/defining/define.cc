@@ -398,8 +398,8 @@ Status Applier::finish_replacement(View& view) {
                                ? flows_->check_carried(old, TRY(flows_->plan_again(view)), Flows::keeps_buckets(view))
                                : Status();
     const Result<std::vector<log::Restated>> readers =
-        view.stopped() ? Error{Errc::conflict, view.state.text()}
-        : !carried     ? carried.error()
+        view.state.is_stopped() ? Error{Errc::conflict, view.state.text()}
+        : !carried              ? carried.error()
         : old.readers.empty() && flows_->queriers_of(old.id).empty()
             ? Result<std::vector<log::Restated>>(std::vector<log::Restated>())
             : check_replacement(present_, *present_.flow(old.name), TRY(sql::stored_view(view.statement)));

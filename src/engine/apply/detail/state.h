@@ -232,11 +232,17 @@ struct Applier::View {
     std::string replacement_failure;
     std::size_t turn = 0;  // chain_length(), by which flows take their steps; 0: not computed since the last link
     ObjectId cause;        // the stream or table whose events caused this flow's latest work
+    struct Growth {
+        std::uint64_t turn = 0, bytes = 0, checked_bytes = 0;
+    };
+    Growth growth;            // in the present entry (flows/disk_waits.cc)
+    bool is_skipped = false;  // by this node, until the committed entry that stops or drops it
     FlowCosts::Account account() const { return {id, build ? ObjectId() : cause}; }
     // Returns where its overflows are counted. A replay finds those that view.db has already, so it gets null.
     record::Overflows* overflow_count(bool writes_rows) { return writes_rows || build ? &overflows : nullptr; }
     FlowTraits traits() const { return traits_of(type); }
-    bool stopped() const { return state.is_stopped(); }
+    // It takes no more input. Whatever all replicas must decide alike asks `state` instead.
+    bool stopped() const { return state.is_stopped() || is_skipped; }
     bool is_plain_view() const { return kind == FlowKind::view && tables.empty() && followed.empty() && !rows; }
     Follower& follower() const { return rows ? static_cast<Follower&>(*rows) : *joined_views; }
     std::vector<ObjectId> source_ids() const;  // of sources(), `followed` and `queried`

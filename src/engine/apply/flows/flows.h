@@ -7,6 +7,7 @@
 //   links.cc          creating and dropping flows, and what they depend on
 //   step.cc           the step, and the turns of builds
 //   build.cc          the entries that a new flow has missed
+//   disk_waits.cc     flows that make more of one entry than the disk has room for
 //   readers.cc        flows that follow the rows of tables and views
 //   revive.cc         readers that had stopped with a view that is replaced
 //   row_times.cc      the clocks of row views, and the KEEP of rollups
@@ -41,6 +42,7 @@
 
 namespace weir::apply {
 
+struct QueuedEnd;
 struct RefreshState;
 
 class Applier::Flows {
@@ -144,7 +146,15 @@ class Applier::Flows {
     void pause_builds() { build_is_behind_ = false; }
     void note_entry() { busy_ = true; }
     Status make_live(View& view);
-    Status catch_up_row_builds(bool with_derived);  // before format 7 or a later one comes into force
+    Status catch_up_builds(Format next);  // before format 7 or a later one comes into force
+
+    // ---- disk_waits.cc. Errors end the process.
+
+    void begin_growth(std::uint64_t event_bytes);  // of an entry, or of one that a build reads
+    Status stop_for_disk(View& view);
+    bool skips() const { return skips_through_.value != 0; }  // no checkpoint may have a skipped flow
+    void end_skips();                                         // after each entry
+    void end_replay();
 
     // ---- readers.cc. Errors end the process.
 
@@ -339,6 +349,11 @@ class Applier::Flows {
     Status append_derived(Stream& stream, Entry& entry, DerivedBatch&& derived, log::JournalRecord& record);
     Status change_table(View& view, Entry& entry);
     Status count_fed(std::uint64_t bytes);
+    // The flow has made this much more state, rows or events. It may wait here, and be skipped afterwards.
+    Status grow(View& view, std::uint64_t bytes);
+    Status wait_for_room(View& view, std::uint64_t next_bytes);
+    bool is_ended_by(const View& view, std::span<const QueuedEnd> ends) const;
+    static std::vector<View*> with_flows_behind(View& view);
     Status keep_late(View& view, std::string_view batch);
     Result<bool> feed_build(View& view, std::int64_t until_us);
 
@@ -356,6 +371,10 @@ class Applier::Flows {
     std::set<ObjectId> widened_in_entry_;  // by follow_schema()
     std::int64_t next_build_us_ = 0;       // when flows that are being built may go on
     std::size_t builds_ = 0;               // their number
+    std::uint64_t growth_turn_ = 0;        // counts the calls of begin_growth()
+    std::uint64_t turn_event_bytes_ = 0;
+    LogIndex skips_through_;                // the entry that ends the last of the skipped flows; 0: there are none
+    std::set<ObjectId> stopped_in_replay_;  // by StopFlow
     bool build_is_behind_ = false;
     bool busy_ = false;  // an entry was applied since the last slice of a build
 };

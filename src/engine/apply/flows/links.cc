@@ -68,7 +68,7 @@ Status Applier::Flows::check_feeder(const View& view, const View& feeder) const 
     // How far its build is differs between replicas.
     if (feeder.build)
         return make_error(Errc::building, feeder.name, " is being built: send the statement again when it is live");
-    if (feeder.stopped()) return make_error(Errc::conflict, feeder.name, " has ", feeder.state.text());
+    if (feeder.state.is_stopped()) return make_error(Errc::conflict, feeder.name, " has ", feeder.state.text());
     // Flows with equally long chains run in the order of their creation. Only a view may be younger than its reader.
     if (feeder.id >= view.id && (feeder.kind != FlowKind::view || self_.format() < since::replace_under_readers)) {
         return make_error(Errc::conflict, view.name, " cannot read ", feeder.name,

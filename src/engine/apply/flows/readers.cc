@@ -29,6 +29,13 @@ constexpr const char* joined_views_letter = "V";
 constexpr std::string_view seed_prefix = "seed_";  // then the index of the entry, '_', the reader and the source
 constexpr std::uint64_t items_a_key = sql::row_items_per_group;
 
+std::uint64_t stored_bytes_of(std::string_view key, const std::vector<store::Value>& row) {
+    std::uint64_t bytes = key.size();
+    for (const store::Value& value : row)
+        bytes += sizeof value.integer + value.text.size();
+    return bytes;
+}
+
 }  // namespace
 
 Status Applier::Flows::check_followed(const View& view, const FlowPlan& plan) const {
@@ -48,7 +55,9 @@ Status Applier::Flows::check_followed(const View& view, const FlowPlan& plan) co
 
 Status Applier::Flows::open_follower(View& view, FlowPlan& plan) {
     if (plan.rows) {
-        const auto output = [this, &view](std::string_view key, const std::vector<store::Value>* row) {
+        const auto output = [this, &view](std::string_view key, const std::vector<store::Value>* row) -> Status {
+            TRY(grow(view, row == nullptr ? 0 : stored_bytes_of(key, *row)));
+            if (view.is_skipped) return Error{Errc::too_large, "the disk has no room for its rows"};
             return self_.write_row(view, key, row);
         };
         view.rows = TRY(RowFlow::open(std::move(*plan.rows), timeline_options(view, row_flow_letter), self_.drafts_,
@@ -99,6 +108,7 @@ Status Applier::Flows::erase_follower(View& view) {
 Status Applier::Flows::after_telling(View& reader, Status told) {
     reader.changed = reader.touched = true;
     if (told || told.error().code != Errc::too_large) return told;
+    if (reader.is_skipped) return {};
     const std::string& why = told.error().detail;
     const bool has_advice = told.error().reason == Reason::has_advice;
     self_.stop_view(reader, has_advice ? why : why + "; DROP it, and CREATE it with smaller rows");
@@ -273,7 +283,9 @@ Status Applier::Flows::step_rows(View& view, Entry& entry) {
         TRY(read(*input, entry, view, false, [&](const stream::PartitionRows& rows, auto) -> Status {
             view.history.counts.seen += rows.rows.size();
             if (view.stopped()) return {};
-            return after_telling(view, view.rows->add_events(input->def->id, rows));
+            const std::uint64_t before = view.dirty_bytes();
+            TRY(after_telling(view, view.rows->add_events(input->def->id, rows)));
+            return grow(view, std::max(view.dirty_bytes(), before) - before);
         }));
     }
     if (!view.stopped()) TRY(after_telling(view, view.rows->drain()));

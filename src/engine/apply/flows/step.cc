@@ -81,6 +81,7 @@ Status Applier::Flows::end_entry(std::int64_t append_ms) {
 Status Applier::Flows::step(View& view, Entry& entry) {
     const FlowCosts::Scope timing(self_.costs_, view.account());
     const record::OverflowScope counting(view.overflow_count(self_.writes_rows()));
+    if (view.build) begin_growth(0);
     if (!view.stopped()) TRY(run(view, entry));
     return publish(view);
 }
@@ -163,6 +164,8 @@ Status Applier::Flows::read(Stream& stream, Entry& entry, View& reader, bool wan
             bytes = TRY(entry.stored->at(*stream.def, batch.place.partition, log.state(), batch.place.base_offset));
         }
         if (bytes.empty()) continue;  // all of its events were removed
+        if (reader.is_skipped) break;
+        if (reader.build) turn_event_bytes_ += record::plain_size(TRY(record::read_batch(bytes)));
         if (wants_records || (batch.carried == nullptr && !batch.decoded)) TRY(inflate_once(batch, entry.kept_bytes));
         if (!batch.inflated.empty()) bytes = batch.inflated;
         const auto planned = reader.planned_columns.find(stream.def->id);
@@ -246,7 +249,9 @@ Status Applier::Flows::feed_operator(View& view, const stream::PartitionRows& ro
     const std::size_t group_bytes = (256 + view.op->group_bytes() + texts * event_bytes) *
                                     static_cast<std::size_t>(view.plan.aggregation.windows.per_event_max());
     std::size_t rows_a_step = std::max<std::size_t>(fed_bytes_max / group_bytes, 1);
-    for (std::size_t from = 0; from < rows.rows.size();) {
+    for (std::size_t from = 0; from < rows.rows.size() && !view.is_skipped;) {
+        // What one step adds must fit into the room that is left when the view begins to wait.
+        if (self_.disk_space_->is_short()) rows_a_step = std::min(rows_a_step, fed_bytes_max / 8 / group_bytes + 1);
         const std::uint64_t dirty_before = view.op->dirty_bytes();
         stream::PartitionRows input = rows;
         input.base_offset += static_cast<std::int64_t>(from);
@@ -260,6 +265,7 @@ Status Applier::Flows::feed_operator(View& view, const stream::PartitionRows& ro
         TRY(done);
         const std::uint64_t dirty = view.op->dirty_bytes();
         TRY(count_fed(std::max<std::uint64_t>(input.rows.size() * group_bytes, dirty - std::min(dirty, dirty_before))));
+        TRY(grow(view, dirty - std::min(dirty, dirty_before)));
         from += input.rows.size();
     }
     return {};
@@ -301,13 +307,14 @@ Status Applier::Flows::keep_late(View& view, std::string_view bytes) {
         const stream::LateRow& missed = late[next++];
         note_late_event(view, missed);
         std::int64_t start_ms = missed.window_start_ms;
-        for (std::uint32_t i = 0; i < missed.windows; i++) {
+        for (std::uint32_t i = 0; i < missed.windows && !view.is_skipped; i++) {
             if (i > 0) start_ms = view.plan.aggregation.windows.next_start_ms(start_ms);
             self_.late_.push_back(
                 {&view, missed.partition, record.offset, start_ms, missed.event_time_ms, std::string(record.value)});
             self_.late_bytes_ += record.value.size() + sizeof(PendingLate);
             // There may be any number of them: they go to SQLite's open transaction, not to memory.
             if (self_.late_bytes_ >= late_bytes_max) TRY(self_.spill_late());
+            TRY(grow(view, record.value.size() + sizeof(PendingLate)));
         }
     }
     if (next != late.size()) return Error{Errc::corrupt, "a late record is not in its batch"};
@@ -320,11 +327,15 @@ Status Applier::Flows::derive(View& view, Entry& entry) {
     log::JournalRecord written{entry.index, entry.append_ms, output.def->version, log::JournalKind::data, {}};
     DerivedLog log(
         entry.append_ms, [&output](PartitionNo partition) { return output.partition(partition).end_offset(); },
-        [&](DerivedBatch&& derived) { return append_derived(output, entry, std::move(derived), written); });
+        [&](DerivedBatch&& derived) -> Status {
+            TRY(grow(view, derived.bytes.size()));
+            return view.is_skipped ? Status() : append_derived(output, entry, std::move(derived), written);
+        });
     const bool is_traced = !view.waiting && self_.format() >= since::retractions;
     for (std::size_t i = 0; i < view.inputs.size(); i++) {
         TRY(read(*view.inputs[i], entry, view, true,
                  [&](const stream::PartitionRows& rows, std::span<const record::Record> records) {
+                     if (view.is_skipped) return Status();
                      if (is_traced) log.read_from(view.inputs[i]->def->id, rows.partition);
                      return view.deriver->process({i, rows, records}, log, view.history.counts);
                  }));
@@ -398,13 +409,14 @@ Status Applier::Flows::change_table(View& view, Entry& entry) {
         if (!view.deriver) view.history.counts.seen += rows.rows.size();
         const std::size_t change_bytes = 512 + rows.columns->bytes.size() / rows.columns->rows;
         const std::size_t step = std::clamp<std::size_t>(fed_bytes_max / change_bytes, 1, changes_a_step);
-        for (std::size_t from = 0; from < rows.rows.size(); from += step) {
+        for (std::size_t from = 0; from < rows.rows.size() && !view.is_skipped; from += step) {
             stream::PartitionRows some = rows;
             some.base_offset += static_cast<std::int64_t>(from);
             some.rows = rows.rows.subspan(from, std::min(step, rows.rows.size() - from));
             TRY(view.table->apply(some, overlays));
             view.touched = true;
             TRY(count_fed(some.rows.size() * change_bytes * (1 + overlays.size())));
+            if (view.deriver) TRY(grow(view, some.rows.size() * (rows.columns->bytes.size() / rows.columns->rows)));
         }
         return {};
     }));
@@ -484,12 +496,16 @@ Result<bool> Applier::Flows::feed_build(View& view, std::int64_t until_us) {
 
 // Replicas are at different places in a build, but each event must meet the same limits on all of them, and leave
 // the same trace.
-Status Applier::Flows::catch_up_row_builds(bool with_derived) {
+Status Applier::Flows::catch_up_builds(Format next) {
+    const bool changes_patterns = self_.format() < since::long_patterns && next >= since::long_patterns;
     for (const auto& [id, view] : self_.views_) {
-        if (!view->build || (!view->rows && (!view->deriver || !with_derived))) continue;
-        TRY(self_.flush_logs());
-        while (!TRY(feed_build(*view, INT64_MAX))) {
+        if (!view->rows && !changes_patterns && (!view->deriver || next < since::retractions)) continue;
+        if (view->build) TRY(self_.flush_logs());
+        while (view->build && !TRY(feed_build(*view, INT64_MAX))) {
         }
+        // HAVING and computed columns are evaluated when the rows are taken.
+        if (changes_patterns && view->op && self_.writes_rows() && view->op->has_dirty_rows())
+            TRY(self_.write_dirty_rows(*view));
     }
     return {};
 }
@@ -510,7 +526,7 @@ Status Applier::Flows::make_live(View& view) {
     measure_again(view);
     if (view.rows) view.rows->end_changes();
     if (self_.format() >= since::stored_table_rows) TRY(migrate_table(view));
-    if (!view.stopped()) view.state = FlowState::live();
+    if (!view.state.is_stopped()) view.state = FlowState::live();
     if (view.replaces != nullptr) return self_.finish_replacement(view);
     if (view.history.has_kept_rows()) TRY(keep_saved_rows(view));
     self_.tell_view(view);

@@ -1,0 +1,178 @@
+// Flows that make more of one entry than the disk has room for: the part of Applier::Flows that lets them wait, and
+// stops them.
+//
+// Admission cannot know what hopping windows, joins and json_each make of a request. So a flow that outgrows its
+// estimate looks at the disk as it goes, and waits in the midst of the entry while all that it has made still fits.
+// If no room appears, the leader proposes StopFlow. That entry comes behind the one that waits, as a user's DROP does.
+// So a node that waits looks ahead for either, and then skips the flow and those behind it up to that entry.
+//
+// Each node keeps the results that it had got to, so those of such a stopped flow can differ between nodes.
+#include "apply/disk_space.h"
+#include "apply/flows/flows.h"
+#include "apply/queued_drops.h"
+#include "base/check.h"
+#include "base/format_rules.h"
+#include "binder/tokens.h"
+#include "obs/log.h"
+#include "planner/protection.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace weir::apply {
+namespace {
+
+constexpr std::uint64_t growth_between_looks = 256 * limits::kib;
+// Before the leader stops a flow, one with more room can take over, and a checkpoint can give space back.
+constexpr std::int64_t stop_after_us = 3'000'000, stop_despite_checkpoint_us = 30'000'000;
+
+}  // namespace
+
+void Applier::Flows::begin_growth(std::uint64_t event_bytes) {
+    ++growth_turn_;
+    turn_event_bytes_ = event_bytes;
+}
+
+Status Applier::Flows::grow(View& view, std::uint64_t bytes) {
+    View::Growth& growth = view.growth;
+    if (growth.turn != growth_turn_) growth = {.turn = growth_turn_};
+    growth.bytes += bytes;
+    if (growth.bytes < growth.checked_bytes + growth_between_looks || view.is_skipped) return {};
+    growth.checked_bytes = growth.bytes;
+    // Admission leaves room for one copy of the events in a derived stream.
+    const std::uint64_t admitted = (view.output != nullptr ? 2 : DiskSpace::admitted_growth) * turn_event_bytes_;
+    if (growth.bytes <= admitted || self_.options_.disk_min_bytes == 0 || !self_.outputs_.await_room) return {};
+    return wait_for_room(view, bytes);
+}
+
+Status Applier::Flows::wait_for_room(View& view, std::uint64_t next_bytes) {
+    DiskSpace& space = *self_.disk_space_;
+    const std::uint64_t min_bytes = self_.options_.disk_min_bytes;
+    const std::int64_t began_us = self_.clock_.monotonic_us();
+    std::int64_t stop_at_us = began_us + stop_after_us;
+    bool is_storing = self_.checkpoints_.is_running();
+    QueuedEnds ends{self_.applied(), self_.last_append_ms()};
+    // Ends when there is room, when the flow is skipped, or when the node stops.
+    for (bool is_first = true;; is_first = false) {
+        const Unwritten unwritten = self_.unwritten();
+        (void)space.look(unwritten);
+        const std::uint64_t wanted_bytes =
+            min_bytes + min_bytes / 2 + space.owed_bytes(unwritten) + self_.held_bytes_ + next_bytes;
+        if (space.free_bytes() >= wanted_bytes) return {};
+        // A flow waits before it leaves so little, so another program has taken it. That is no reason to stop a flow.
+        const bool is_filled_by_others = space.free_bytes() < min_bytes / 2;
+        if (is_filled_by_others && self_.dirty_bytes() < self_.dirty_bytes_max()) return {};
+        if (is_first) {
+            obs::log(obs::Level::error, "flow_waits_for_disk",
+                     {{"flow", view.name},
+                      {"min_free_bytes", std::to_string(wanted_bytes)},
+                      {"try", "free space, or DROP this flow"}});
+        }
+        self_.unlinks_.run_due(self_.disk_, INT64_MAX, self_.checkpoints_.durable());
+        const Awaited awaited = self_.outputs_.await_room(wanted_bytes);
+        if (awaited.queue == nullptr) return make_error(Errc::disk_full, "the disk has no room for ", view.name);
+        if (awaited.is_checkpoint_done && std::exchange(is_storing, false)) space.on_checkpoint_done();
+        TRY(ends.read(self_.disk_, self_.options_.wal_dir, *awaited.queue));
+        for (std::size_t count = 1; count <= ends.all.size(); ++count) {
+            if (!is_ended_by(view, std::span(ends.all).first(count))) continue;
+            CHECK(ends.all[count - 1].index > self_.applied());
+            skips_through_ = std::max(skips_through_, ends.all[count - 1].index);
+            for (View* skipped : with_flows_behind(view))
+                skipped->is_skipped = true;
+            return {};
+        }
+        const std::int64_t now_us = self_.clock_.monotonic_us();
+        if (now_us < stop_at_us || (is_storing && now_us < began_us + stop_despite_checkpoint_us)) continue;
+        stop_at_us = now_us + stop_after_us;
+        if (!is_filled_by_others && self_.format() >= since::stops_for_disk)
+            self_.outputs_.flow_must_stop({view.id}, ends.last_append_ms);
+    }
+}
+
+// Whether the last of `ends` certainly stops or drops the flow.
+bool Applier::Flows::is_ended_by(const View& view, std::span<const QueuedEnd> ends) const {
+    using Kind = QueuedEnd::Kind;
+    const QueuedEnd& end = ends.back();
+    const auto reaches = [&view](View* first) { return std::ranges::count(with_flows_behind(*first), &view) > 0; };
+    const auto flow = self_.views_.find(end.id);
+    View* const named = flow == self_.views_.end() ? nullptr : flow->second.get();
+    if (end.kind == Kind::stop) return named != nullptr && reaches(named);
+    if (!check_may_drop(self_.present_, end.id, end.kind == Kind::drop_with_readers)) return false;
+    const bool is_named = named != nullptr && (named == &view || named->replacement == &view);
+    if (end.kind == Kind::drop_with_readers) {
+        if (named != nullptr) return is_named || reaches(named);
+        const auto stream = self_.streams_.find(end.id);
+        return stream != self_.streams_.end() && std::ranges::any_of(stream->second->views, reaches);
+    }
+    if (!is_named) return false;
+    const auto is_gone = [&](const View* reader) {
+        return reader == named || std::ranges::any_of(ends, [reader](const QueuedEnd& earlier) {
+                   return earlier.kind != Kind::stop && earlier.id == reader->id;
+               });
+    };
+    return std::ranges::all_of(with_flows_behind(*named), is_gone) && std::ranges::all_of(queriers_of(end.id), is_gone);
+}
+
+// The flow comes first. Refreshed views are left out, because they get their rows from the log.
+std::vector<Applier::View*> Applier::Flows::with_flows_behind(View& view) {
+    std::vector<View*> all{&view};
+    const auto add = [&all](const std::vector<View*>& readers) {
+        for (View* reader : readers)
+            if (std::ranges::count(all, reader) == 0) all.push_back(reader);
+    };
+    for (std::size_t next = 0; next < all.size(); ++next) {
+        const View& source = *all[next];
+        add(source.readers);
+        if (source.output == nullptr) continue;
+        add(source.output->views);
+        add(source.output->joined_by);
+    }
+    return all;
+}
+
+// A node that got further may have stopped some of these flows for a limit, so each gets its reason anew.
+Status Applier::Flows::stop_for_disk(View& view) {
+    const std::vector<View*> all = with_flows_behind(view);
+    for (View* flow : all) {
+        const std::string advice = flow->output != nullptr ? "drop it, and create it again"
+                                                           : concat("use ALTER MATERIALIZED VIEW ",
+                                                                    sql::quoted_if_needed(flow->name), " REBUILD");
+        const auto source = std::ranges::find_first_of(flow->followed, all);
+        flow->history.stopped = self_.applied();
+        if (flow == &view)
+            self_.stop_view(view, "the disk had no room for its results. DROP it, or add space and then " + advice);
+        else if (source != flow->followed.end())
+            self_.stop_view(*flow, stopped_source_reason(**source));
+        else
+            self_.stop_view(*flow, concat(stopped_source_reason(view), ". Once that runs again, ", advice));
+        // A row view cannot wait while it fills its state, and a stopped one never reads that again.
+        if (flow->rows && !flow->build && !self_.has_disk_space()) TRY(open_in_place(*flow, TRY(plan_again(*flow))));
+        if (flow->output != nullptr && !self_.writes_rows()) stopped_in_replay_.insert(flow->id);
+    }
+    self_.checkpoints_.want();
+    return {};
+}
+
+void Applier::Flows::end_skips() {
+    if (!skips() || self_.applied() < skips_through_) return;
+    skips_through_ = {};
+    for (auto& [id, view] : self_.views_) {
+        if (std::exchange(view->is_skipped, false) && !view->stopped())
+            self_.stop_view(*view, "this node had no room for its results, and its DROP was refused. DROP it again");
+    }
+}
+
+// A replay may have begun to skip a derived stream at another event than the process before, whose ends view.db has.
+void Applier::Flows::end_replay() {
+    for (const ObjectId id : std::exchange(stopped_in_replay_, {})) {
+        const auto found = self_.streams_.find(id);
+        if (found == self_.streams_.end()) continue;
+        Stream& stream = *found->second;
+        for (PartitionNo p = dead_letter_partition; p < std::ssize(stream.partitions); ++p)
+            stream.touched_partitions.insert(p);
+        self_.touch(stream);
+        self_.unsettled_ = true;
+    }
+}
+
+}  // namespace weir::apply
