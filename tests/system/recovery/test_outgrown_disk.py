@@ -1,0 +1,121 @@
+"""A flow that makes more of one request than the disk holds stops, and the node goes on."""
+import contextlib
+import json
+import pathlib
+from collections.abc import Iterator
+from typing import Any
+
+import pytest
+
+from support.disks import small_disk
+from support.harness import Server, wait_for, wait_live
+from support.three_nodes import Cluster
+
+DISK = "200m"
+STREAM = "CREATE STREAM visits (who TEXT, list JSON) PARTITIONS 1"
+HOPPING = ("CREATE MATERIALIZED VIEW v AS SELECT window_start, who, count(*) AS n FROM HOP(visits, 1d, 5m) "
+           "GROUP BY window_start, who")
+EACH = "SELECT who, e.value AS item FROM visits, json_each(list) AS e"
+EVENTS = 400
+
+
+def send_visits(server: Any) -> None:
+    """One request of 2 MB, of which each flow here makes 400 MB or more."""
+    lines = [json.dumps({"who": f"{n:04}" * 900, "list": list(range(300))}) for n in range(EVENTS)]
+    assert server.post("visits", "\n".join(lines))[0] == 200
+
+
+def wait_until_flow_waits(server: Any) -> None:
+    log = pathlib.Path(getattr(server, "log_path", None) or server.log.name)
+    wait_for(lambda: "flow_waits_for_disk" in log.read_text(), "a flow that waits")
+
+
+def has_stopped(server: Any, flow: str, why: str = "the disk had no room") -> bool:
+    status, _, answer = server.sql_answer(f"SELECT state FROM sys.views WHERE name = '{flow}'")
+    return bool(status == 200 and why in answer.decode())
+
+
+def check_goes_on(server: Any) -> None:
+    wait_for(lambda: server.request("GET", "/readyz")[0] == 200, "a ready node")
+    wait_for(lambda: server.post("other", '{"a": 1}')[0] == 200, "an accepted event")
+    assert server.sql("SELECT count(*) > 0 FROM other")[0][0]
+    assert server.sql("SELECT count(*) FROM visits") == [[EVENTS]]
+
+
+@contextlib.contextmanager
+def node_with(*statements: str, **options: Any) -> Iterator[Any]:
+    with small_disk(DISK) as point, Server(data=point, **options) as server:
+        for statement in STREAM, *statements:
+            server.sql(statement)
+        for name, in server.sql("SELECT name FROM sys.views"):
+            wait_live(server, name)
+        yield server
+
+
+def test_outgrown_disk_stops_the_view_and_its_readers_but_no_other_flow() -> None:
+    """rule: a flow stops, and never the node: senders and other views go on, also after a crash"""
+    with node_with(HOPPING, "CREATE MATERIALIZED VIEW behind AS SELECT count(*) AS n FROM v",
+                   "CREATE MATERIALIZED VIEW beside AS SELECT count(*) AS n FROM visits") as server:
+        send_visits(server)
+        wait_for(lambda: has_stopped(server, "v"), "a stopped view")
+        for _ in range(2):
+            check_goes_on(server)
+            assert has_stopped(server, "behind", "v, which it reads, has stopped")
+            assert server.sql("SELECT n FROM beside") == [[EVENTS]]
+            assert server.sql_answer("SELECT count(*) FROM v")[0] != 200
+            server.kill()
+            server.start()
+        server.sql("DROP VIEW v CASCADE")
+
+
+@pytest.mark.costly
+@pytest.mark.parametrize("flow", [HOPPING, f"CREATE STREAM v AS {EACH}"], ids=["view", "stream"])
+def test_outgrown_disk_stops_the_flow_in_the_replay_after_a_crash(flow: str) -> None:
+    with node_with(flow) as server:
+        send_visits(server)
+        wait_until_flow_waits(server)
+        server.kill()
+        server.start()
+        wait_for(lambda: has_stopped(server, "v"), "a stopped flow")
+        server.sql("DROP VIEW v" if flow == HOPPING else "DROP STREAM v")
+        check_goes_on(server)
+
+
+@pytest.mark.costly
+def test_outgrown_disk_stops_a_build() -> None:
+    with node_with() as server:
+        send_visits(server)
+        server.sql(HOPPING)
+        wait_for(lambda: has_stopped(server, "v"), "a stopped view")
+        check_goes_on(server)
+
+
+@pytest.mark.costly
+def test_outgrown_disk_is_ended_by_a_drop_before_format_11() -> None:
+    with node_with(HOPPING, env={"WEIR_STORAGE_HOLD_FORMAT": "true"}) as server:
+        send_visits(server)
+        wait_until_flow_waits(server)
+        wait_for(lambda: server.request("GET", "/readyz")[0] == 503, "a node that says so")
+        server.sql("DROP VIEW v")
+        check_goes_on(server)
+
+
+@pytest.mark.slow
+def test_outgrown_disk_stops_the_view_on_three_nodes_that_all_restart() -> None:
+    with contextlib.ExitStack() as stack:
+        cluster = stack.enter_context(Cluster(disks=[stack.enter_context(small_disk(DISK)) for _ in range(3)]))
+        cluster.start()
+        leader = cluster.leader()
+        leader.sql(STREAM)
+        leader.sql(HOPPING)
+        wait_live(leader, "v")
+        send_visits(leader)
+        wait_until_flow_waits(leader)
+        for node in cluster.nodes:
+            node.kill()
+        cluster.start()
+        for node in cluster.nodes:
+            wait_for(lambda: has_stopped(node, "v"), "a stopped view")  # noqa: B023
+            check_goes_on(node)
+        leader.sql("DROP VIEW v")
+        assert cluster.same_rows("SELECT count(*) FROM sys.views") == [[0]]
