@@ -24,7 +24,7 @@ namespace weir::sql {
 namespace {
 
 constexpr std::size_t restructure_steps_max = 64;
-constexpr std::size_t grouping_sets_max = 20;  // SQLite's limit for the SELECTs of a UNION
+constexpr std::size_t grouping_sets_max = 20;  // each reads the tables again
 
 bool is_rollup_call(const syntax::Expr* term) {
     return term->is_call("rollup") || term->is_call("cube");
@@ -101,7 +101,7 @@ class Step {
     // Writing.
 
     void append(const Placed& piece) {
-        if (out_.sql.size() > limits::sql_bytes_max) return;  // too large already, which the next parse reports
+        if (out_.sql.size() > limits::query_bytes_max) return;  // too large already, which the next parse reports
         if (!out_.sql.empty() && !piece.sql.empty() && run_together(out_.sql.back(), piece.sql.front()))
             out_.sql += ' ';
         for (const auto& [at, origin] : piece.places)
@@ -774,7 +774,7 @@ Result<std::optional<Placed>> next_step(std::string_view text, const syntax::Tre
 Result<std::optional<Placed>> restructure(std::string_view text, const syntax::Tree& tree, const FindShape& find) {
     std::optional<Placed> done = TRY(next_step(text, tree, find));
     for (std::size_t steps = 1; done; ++steps) {
-        if (steps > restructure_steps_max || done->sql.size() > limits::sql_bytes_max)
+        if (steps > restructure_steps_max || done->sql.size() > limits::sql_bytes_max + 2 * text.size())
             return Error{Errc::too_large,
                          "the query has too many ASOF JOIN, ROLLUP, QUALIFY and DISTINCT ON clauses, or too long ones"};
         const auto parsed = TRY(with_known_origin(read_query(done->sql, syntax::Grammar::weir), done->places));

@@ -14,8 +14,9 @@
 namespace weir::pgsql {
 namespace {
 
-constexpr std::size_t depth_max = 200;                       // of expressions and queries together
-constexpr std::size_t printed_bytes_max = 32 * limits::mib;  // all parts together, each as often as it is copied
+constexpr std::size_t depth_max = 200;  // of expressions and queries together
+constexpr std::size_t printed_bytes_max =
+    8 * limits::query_bytes_max;  // all parts together, each as often as it is copied
 
 Problem problem_at(std::int64_t position, Reason reason, std::string message) {
     const std::string_view state = state_of(reason);
@@ -23,15 +24,16 @@ Problem problem_at(std::int64_t position, Reason reason, std::string message) {
 }
 
 Translation refusal(const Error& error) {
-    return {detail::syntax_problem(error)};
+    return {error.code == Errc::too_large ? Problem{"54000", error.detail} : detail::syntax_problem(error)};
 }
 
 // Parses the statement, and gives its tree and its root to `use`.
 Translation with_tree(std::string_view text, bool is_change, const auto& use) {
-    if (text.size() > limits::sql_bytes_max) return {detail::too_long(text)};
     std::deque<std::string> texts;
     Result<std::vector<syntax::Token>> tokens = detail::read_tokens(text, texts);
     if (!tokens) return refusal(tokens.error());
+    if (const Status fits = syntax::check_statement_size(text.size(), tokens.value().size()); !fits)
+        return refusal(fits.error());
     syntax::Tree tree(tokens.value());
     if (is_change) {
         const Result<syntax::Change> change = syntax::parse_change(tree, syntax::Grammar::postgres);
@@ -169,11 +171,12 @@ bool Translator::is_on(std::string_view name) const {
 
 bool Translator::is_within_limits(std::size_t token, std::size_t bytes) {
     printed_bytes_ += bytes;
-    if (depth_ > depth_max) fail(token, "54001", "the query is nested too deeply");
-    if (bytes > limits::sql_bytes_max || printed_bytes_ > printed_bytes_max)
+    if (depth_ > depth_max)
+        fail(token, "54001", concat("the query is nested too deeply: the limit is ", depth_max, " levels"));
+    if (bytes > limits::query_bytes_max || printed_bytes_ > printed_bytes_max)
         fail(token, "54000",
              concat("the query is too long: with its parameters, and as our own SQL, it may have ",
-                    limits::sql_bytes_max, " bytes"));
+                    limits::query_bytes_max, " bytes"));
     return !error_;
 }
 

@@ -323,7 +323,9 @@ class Parser {
       public:
         explicit Nested(Parser& parser) : parser_(parser) {
             if (++parser.depth_ > nesting_max)
-                parser.fail(parser.at_, "the expression is nested too deeply", Reason::too_complex);
+                parser.fail(parser.at_,
+                            concat("the expression is nested too deeply: the limit is ", nesting_max, " levels"),
+                            Reason::too_complex);
         }
         Nested(const Nested&) = delete;
         ~Nested() { --parser_.depth_; }
@@ -949,9 +951,13 @@ class Parser {
         for (const Expr* part : parts_of(node))
             node.height = std::max(node.height, part->height + 1);
         if (node.query != nullptr) node.height = std::max(node.height, node.query->height + 1);
-        if (node.height > height_max) fail(node.token, "the expression is nested too deeply", Reason::too_complex);
-        if (tree_.exprs.size() > limits::sql_bytes_max)
-            fail(node.token, "the statement is too long", Reason::too_many_terms);
+        if (node.height > height_max)
+            fail(
+                node.token,
+                concat("the expression is nested too deeply: the limit is ", height_max, " operators above each other"),
+                Reason::too_complex);
+        if (tree_.exprs.size() > limits::query_tokens_max)
+            fail(node.token, check_statement_size(0, tree_.exprs.size()).error().detail, Reason::too_many_terms);
         highest_ = std::max(highest_, node.height);
         return &tree_.exprs.emplace_back(std::move(node));
     }

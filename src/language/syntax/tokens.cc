@@ -222,11 +222,17 @@ std::string place_of(const Token& token) {
     return concat("near '", cut_utf8(token.text, 40), holds_space ? "', which contains a no-break space" : "'");
 }
 
+Status check_statement_size(std::size_t bytes, std::size_t tokens) {
+    if (bytes > limits::query_bytes_max)
+        return make_error(Errc::too_large, "a statement may have ", limits::query_bytes_max, " bytes, this one has ",
+                          bytes);
+    if (tokens <= limits::query_tokens_max) return {};
+    return make_error(Errc::too_large, "a statement may have ", limits::query_tokens_max,
+                      " words, values and signs. Send fewer rows at once, or pass a long list as one parameter");
+}
+
 Result<std::vector<Token>> tokenize(std::string_view text) {
-    if (text.size() > limits::sql_bytes_max) {
-        return make_error(Errc::too_large, "a statement may have ", limits::sql_bytes_max, " bytes, this one has ",
-                          text.size());
-    }
+    TRY(check_statement_size(text.size(), 0));
     // SQLite would stop reading there, quoted or not, and run half a statement.
     if (const std::size_t zero = text.find('\0'); zero != std::string_view::npos)
         return error_at(zero, "a statement cannot contain a zero byte");
@@ -242,6 +248,7 @@ Result<std::vector<Token>> tokenize(std::string_view text) {
         if (token.kind == TokenKind::bad) return error_at(token.position, bad_token_reason(token));
         tokens.push_back(token);
         if (token.kind == TokenKind::end) return tokens;
+        if (tokens.size() > limits::query_tokens_max) return check_statement_size(0, tokens.size()).error();
         at = token.end();
     }
 }

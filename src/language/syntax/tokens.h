@@ -64,8 +64,9 @@ std::string bad_token_reason(const Token& token);
 std::string place_of(const Token& token);
 
 // All tokens, an `end` token last. The brackets of ANY (ARRAY[1, 2]) are operators, not the quotes of a name.
-// Errors: invalid_argument with position, too_large (limits::sql_bytes_max).
+// Errors: invalid_argument with position, and those of check_statement_size().
 Result<std::vector<Token>> tokenize(std::string_view text);
+Status check_statement_size(std::size_t bytes, std::size_t tokens);  // errors: too_large
 
 // These answer questions that need no grammar, also about a text that does not parse. For all others, read the tree
 // (parser.h): only the files that tests/tidy lists may call next_token() and tokenize().

@@ -20,7 +20,7 @@ namespace weir::syntax {
 
 // Functions over a tree may recurse. Only a chain such as a + b + ... is higher than nesting_max, along args[0].
 constexpr std::size_t nesting_max = 250;  // SQLite's parser gives up at 100
-constexpr std::size_t height_max = 600;   // with subqueries. SQLite gives up at 250, but does not count parentheses
+constexpr std::size_t height_max = 600;   // with subqueries. SQLite gives up at 1,000
 
 struct Expr;
 struct Query;

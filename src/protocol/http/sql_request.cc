@@ -17,7 +17,6 @@ namespace weir::http {
 namespace {
 
 constexpr std::int64_t timeout_ms_max = 24LL * 3'600'000;  // keeps sums of times far from overflow
-constexpr std::size_t parameters_max = 1000;
 
 Result<query::OwnedValue> parameter_of(const Json& value) {
     using Type = store::ValueType;
@@ -98,8 +97,9 @@ Status read_json(std::string_view body, SqlRequest& out) {
             if (!value.is_string()) return bad_input("query must be a string");
             out.statement = value.get_ref<const std::string&>();
         } else if (name == "params") {
-            if (!value.is_array() || value.size() > parameters_max)
-                return bad_input("params must be an array of at most 1000 values");
+            if (!value.is_array() || value.size() > limits::query_parameters_max)
+                return bad_input(
+                    concat("params must be an array of at most ", limits::query_parameters_max, " values"));
             for (const Json& p : value)
                 out.parameters.push_back(TRY(parameter_of(p)));
             keep_digits(body, out.parameters);
@@ -205,8 +205,8 @@ Result<SqlRequest> read_sql_request(std::string_view content_type, std::string_v
             return bad_input("unknown parameter " + name.substr(0, 100));
         }
     }
-    if (out.statement.size() > limits::sql_bytes_max)
-        return make_error(Errc::too_large, "a statement has at most ", limits::sql_bytes_max, " bytes");
+    if (out.statement.size() > limits::query_bytes_max)
+        return make_error(Errc::too_large, "a statement has at most ", limits::query_bytes_max, " bytes");
     return out;
 }
 

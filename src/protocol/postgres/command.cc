@@ -738,8 +738,8 @@ Checked<std::string> with_literals(std::string_view statement, std::span<const p
         if (number > parameters.size()) return Problem{"42P02", concat("there is no parameter ", at.text)};
         text.append(statement.substr(copied, at.position - copied)).append(literal_of(parameters[number - 1]));
         copied = at.end();
-        if (text.size() > limits::sql_bytes_max)
-            return Problem{"54000", concat("with its parameters, the statement has more than ", limits::sql_bytes_max,
+        if (text.size() > limits::query_bytes_max)
+            return Problem{"54000", concat("with its parameters, the statement has more than ", limits::query_bytes_max,
                                            " bytes; send fewer rows at once")};
     }
     return text.append(statement.substr(copied));

@@ -20,7 +20,7 @@
 
 namespace weir::postgres {
 
-inline constexpr std::size_t login_bytes_max = 10'000, message_bytes_max = 1 << 20;
+inline constexpr std::size_t login_bytes_max = 10'000, message_bytes_max = 16 << 20;
 
 // The size of the first message of `bytes`; 0: it is not whole yet. Errors: its length is impossible or too large.
 Checked<std::size_t> message_size(std::string_view bytes, bool has_type, std::size_t bytes_max);

@@ -14,8 +14,10 @@
 #include "store/detail/native_condition.h"
 #include "store/detail/pattern.h"
 #include "store/detail/sqlite.h"
+#include "store/flow_format.h"
 #include "store/functions.h"
 #include "store/untyped.h"
+#include "syntax/flatten.h"
 #include "syntax/parser.h"
 #include "syntax/tokens.h"
 #include "types/functions.h"
@@ -37,7 +39,8 @@ using syntax::TokenKind;
 constexpr std::size_t result_bytes_max = 20 << 20;  // above the largest event; replace() and || could grow without it
 // What a view's function may make of a short event, and of a long one for each byte of its text.
 constexpr std::size_t again_bytes_max = 64 << 10, again_times_max = 16;
-constexpr int expression_depth_max = 200;  // an OR of 200 terms is this deep; guards may double it
+// Guards may double the depth, and SQLite allows 1,000. The first applies before since::long_expressions.
+constexpr int early_expression_depth_max = 200, expression_depth_max = 499;
 
 // What the virtual table reads during one evaluation.
 struct BatchSource {
@@ -221,7 +224,8 @@ class SqliteExpression final : public Expression {
         sqlite3_db_config(db, SQLITE_DBCONFIG_TRUSTED_SCHEMA, 0, nullptr);
         sqlite3_limit(db, SQLITE_LIMIT_LENGTH, int{result_bytes_max});
         sqlite3_limit(db, SQLITE_LIMIT_SQL_LENGTH, int{result_bytes_max});  // many expressions stand in one statement
-        sqlite3_limit(db, SQLITE_LIMIT_EXPR_DEPTH, expression_depth_max);
+        const int depth_max = semantics_ >= since::long_expressions ? expression_depth_max : early_expression_depth_max;
+        sqlite3_limit(db, SQLITE_LIMIT_EXPR_DEPTH, depth_max);
         sqlite3_limit(db, SQLITE_LIMIT_ATTACHED, 0);
         TRY(register_functions(db, nullptr, use_ == Use::again, semantics_));
         TRY(detail::register_text_functions(db, semantics_));
@@ -245,16 +249,18 @@ class SqliteExpression final : public Expression {
         TRY(detail::execute(db, "SELECT 1 FROM batch LIMIT 0"));
         sqlite3_set_authorizer(db, authorise, this);
 
-        for (const std::string& sql : sql_) {
-            if (sql.size() > limits::sql_bytes_max) return Error{Errc::too_large, "the expression is too long"};
+        for (std::string& sql : sql_) {
+            if (sql.size() > limits::sql_bytes_max)
+                return make_error(Errc::too_large, "an expression may have ", limits::sql_bytes_max, " bytes here");
             TRY(check_shape(sql));
+            if (semantics_ >= since::long_expressions) flatten_if_deep(sql);
             // In a WHERE aggregates and window functions are errors by themselves.
             Prepared tested = TRY(prepare("SELECT 1 FROM batch WHERE (", sql, "\n)"));
             guarded_.push_back(TRY(detail::with_guards(source_.columns, sql, use_)));
         }
 
         TRY(detail::register_guards(db, use_));
-        sqlite3_limit(db, SQLITE_LIMIT_EXPR_DEPTH, 2 * expression_depth_max + 1);
+        sqlite3_limit(db, SQLITE_LIMIT_EXPR_DEPTH, 2 * depth_max + 1);
         // SQLite makes all results of a row before we see the first. Of many, only what is kept may stand there.
         const bool shortens = bounds_.value_bytes < SIZE_MAX && sql_.size() >= shortened_min;
         if (shortens)
@@ -351,6 +357,18 @@ class SqliteExpression final : public Expression {
         to.integer = static_cast<std::int64_t>(out.bytes.size());
         out.bytes.append(to.text);
         texts_.push_back(static_cast<std::size_t>(&to - out.values.data()));
+    }
+
+    // A shallow one keeps its text, so that errors have their positions. Guards also need room on SQLite's stack.
+    static void flatten_if_deep(std::string& sql) {
+        constexpr std::size_t shallow_bytes_max = 200, shallow_height_max = 8, short_chain_terms_max = 64;
+        if (sql.size() <= shallow_bytes_max) return;
+        const auto parsed = syntax::read_expression(sql, syntax::Grammar::sqlite);
+        const auto is_deep = [](const syntax::Expr& expr) {
+            return expr.height > shallow_height_max || expr.args.size() > short_chain_terms_max;
+        };
+        if (parsed && std::ranges::any_of(parsed.value().tree.exprs, is_deep))
+            sql = syntax::flattened(sql, parsed.value().tree);
     }
 
     Status evaluate_apart(std::size_t row, Evaluated& out) {
@@ -617,6 +635,9 @@ Status check_constants(const record::Schema& schema, const std::string& sql, Use
         std::make_unique<SqliteExpression>(schema, std::vector{sql}, use, ResultBounds(), semantics);
     TRY(expression->compile());
     const record::OverflowScope uncounted(nullptr);  // these values are made up
+    // The last release checks the constants of an older SEMANTICS by its own limits.
+    const Format limits_format = semantics >= since::long_expressions ? since::long_patterns : format_oldest;
+    const FlowFormatScope limits_of(limits_format);
     TRY(check_row_numbers(schema, sql));
     // What SQLite says of a path and of an escape could also be of the event's own text: this is sound JSON, then one
     // character.
@@ -638,7 +659,7 @@ Status check_constants(const record::Schema& schema, const std::string& sql, Use
             return Error{Errc::invalid_argument, why, 0, std::max<std::int64_t>(position_of_word(sql, word), 0)};
         };
         if (failure.reason == Reason::pattern_too_long)
-            return refuse(concat("a pattern of LIKE and GLOB has at most ", detail::Pattern::bytes_max,
+            return refuse(concat("a pattern of LIKE and GLOB has at most ", detail::pattern_bytes_max(),
                                  " bytes: instr(x, 'text') > 0 finds a longer text"),
                           position_of_word(sql, "like") < 0 ? "glob" : "like");
         const bool is_of_zone = failure.reason == Reason::no_such_time_zone;

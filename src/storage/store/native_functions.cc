@@ -40,9 +40,9 @@ Value value_of_piece(const record::JsonPiece& piece, std::string& scratch) {
 }
 
 std::function<bool(std::string_view text)> like_matcher(std::string_view pattern) {
-    if (pattern.size() > detail::Pattern::bytes_max) return nullptr;
+    if (pattern.size() > detail::Pattern::short_bytes_max) return nullptr;
     return [compiled = detail::Pattern(detail::PatternKind::unicode_like, pattern)](std::string_view text) {
-        return compiled.matches(text);
+        return compiled.matches(text).value_or(false);
     };
 }
 

@@ -11,6 +11,8 @@
 #include "store/detail/sqlite.h"
 #include "store/detail/vfs.h"
 #include "store/functions.h"
+#include "syntax/flatten.h"
+#include "syntax/parser.h"
 #include "syntax/tokens.h"
 #include "types/functions.h"
 
@@ -33,20 +35,20 @@ constexpr int reader_busy_timeout_ms = 1'000;
 constexpr std::size_t kept_statements_max = 32;  // of our own, compiled; and of users
 constexpr std::size_t kept_views_max = 64;       // that the query before used
 
-// Limits of a user's statement. VDBE_OP bounds the compiled program; a wide UNION of joins needs some thousands.
+// Limits of a user's statement. VDBE_OP bounds the compiled program. Columns, depth, UNIONs and arguments are the most
+// that Debian's SQLite allows.
 constexpr struct {
     int id;
     int value;
 } statement_limits[] = {
     {SQLITE_LIMIT_LENGTH, value_bytes_max},
-    {SQLITE_LIMIT_SQL_LENGTH, static_cast<int>(limits::sql_bytes_max)},
-    {SQLITE_LIMIT_COLUMN, 500},      // two streams of 200 columns joined by SELECT *
-    {SQLITE_LIMIT_EXPR_DEPTH, 250},  // an OR of 250 terms is this deep
-    {SQLITE_LIMIT_COMPOUND_SELECT, 20},
-    {SQLITE_LIMIT_VDBE_OP, 100'000},
-    {SQLITE_LIMIT_FUNCTION_ARG, 32},
-    {SQLITE_LIMIT_LIKE_PATTERN_LENGTH, 100},
-    {SQLITE_LIMIT_VARIABLE_NUMBER, 100},
+    {SQLITE_LIMIT_SQL_LENGTH, static_cast<int>(limits::query_bytes_max)},
+    {SQLITE_LIMIT_COLUMN, 2'000},
+    {SQLITE_LIMIT_EXPR_DEPTH, 1'000},
+    {SQLITE_LIMIT_COMPOUND_SELECT, 500},
+    {SQLITE_LIMIT_VDBE_OP, 8 * static_cast<int>(limits::query_tokens_max)},
+    {SQLITE_LIMIT_FUNCTION_ARG, 127},
+    {SQLITE_LIMIT_VARIABLE_NUMBER, static_cast<int>(limits::query_parameters_max)},
     {SQLITE_LIMIT_TRIGGER_DEPTH, 0},
     {SQLITE_LIMIT_ATTACHED, 0},
     {SQLITE_LIMIT_WORKER_THREADS, 0},
@@ -375,7 +377,22 @@ class SqliteReader final : public Reader {
     }
 
     Result<Prepared> prepare_user(const std::string& sql) {
-        if (sql.size() > limits::sql_bytes_max) return Error{Errc::too_large, "the statement is too long"};
+        TRY(syntax::check_statement_size(sql.size(), 0));
+        Result<Prepared> statement = prepare_as_written(sql);
+        if (statement || statement.error().reason != Reason::too_complex) return statement;
+        const auto parsed = syntax::read_query(sql, syntax::Grammar::sqlite);
+        if (!parsed) return statement;
+        return without_position(prepare_as_written(syntax::flattened(sql, parsed.value().tree)));
+    }
+
+    static Result<Prepared> without_position(Result<Prepared> prepared) {
+        if (prepared) return prepared;
+        Error error = std::move(prepared).error();
+        error.position = -1;
+        return error;
+    }
+
+    Result<Prepared> prepare_as_written(const std::string& sql) {
         refused_ = {};
         sqlite3_stmt* raw = nullptr;
         const char* tail = nullptr;

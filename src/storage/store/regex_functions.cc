@@ -22,58 +22,114 @@
 #include "record/json_string.h"
 #include "record/json_syntax.h"
 #include "store/detail/function_table.h"
+#include "store/detail/regex_reach.h"
+#include "store/flow_format.h"
 #include "store/whole_match.h"
 
 #include <algorithm>
 #include <memory>
 #include <re2/re2.h>
+#include <span>
 #include <string>
 #include <vector>
 
 namespace weir::store::detail {
 namespace {
 
-constexpr std::size_t regex_bytes_max = 1'000;
-constexpr int regex_program_max = 2'000;  // instructions: the worst case runs each of them for each byte of the text
+// The worst case runs each instruction of a program for each byte of the text. So only a small one takes any text.
+struct RegexLimits {
+    std::size_t bytes_max;
+    int program_max;
+    std::int64_t memory_bytes;
+};
+constexpr std::size_t regex_bytes_max = 32 << 10;
+constexpr RegexLimits small_regex{1'000, 2'000, 1 << 20}, large_regex{regex_bytes_max, 100'000, 16 << 20};
+constexpr std::uint64_t large_regex_steps_max = 2'000'000'000;
 // A search may read all the rest of the text, so many matches can take quadratic time.
 constexpr std::size_t searched_bytes_max = std::size_t{1} << 30;
+
+const RegexLimits& regex_limits() {
+    return FlowFormatScope::allows_long_patterns() ? large_regex : small_regex;
+}
 
 struct Regex {
     std::unique_ptr<RE2> compiled;
     std::string flags;
+    bool may_read_ahead = true;  // see regex_reach.h
 };
 
 Result<Regex> compile_regex(std::string_view pattern, std::string_view flags) {
     const auto fault = [](const std::string& why) {
         return with_reason(Reason::bad_regex, make_error(Errc::invalid_argument, regex_fault, why));
     };
-    if (pattern.size() > regex_bytes_max) return fault("a pattern has at most 1000 bytes");
+    const RegexLimits& limits = regex_limits();
+    if (pattern.size() > limits.bytes_max) return fault(concat("a pattern has at most ", limits.bytes_max, " bytes"));
     if (flags.find_first_not_of("gicsm") != std::string_view::npos) return fault("the flags are g, i, c, s and m");
     std::string text;
     for (const char flag : {'i', 's', 'm'})
         if (flags.find(flag) != std::string_view::npos) text += {'(', '?', flag, ')'};
     RE2::Options options;
     options.set_log_errors(false);
-    options.set_max_mem(1 << 20);
-    Regex regex{std::make_unique<RE2>(text.append(pattern), options), std::string(flags)};
+    options.set_max_mem(small_regex.memory_bytes);
+    Regex regex{std::make_unique<RE2>(text.append(pattern), options), std::string(flags), may_read_ahead(pattern)};
+    if (regex.compiled->error_code() == RE2::ErrorPatternTooLarge ||
+        regex.compiled->ProgramSize() > small_regex.program_max) {
+        options.set_max_mem(limits.memory_bytes);
+        regex.compiled = std::make_unique<RE2>(text, options);
+    }
     if (!regex.compiled->ok()) {
         return fault(concat(cut_utf8(regex.compiled->error(), 100),
                             " (the syntax is RE2's, without backreferences and lookaround)"));
     }
-    if (regex.compiled->ProgramSize() > regex_program_max)
-        return fault("the pattern is too complex; repeat less with {n}");
+    if (regex.compiled->ProgramSize() > limits.program_max)
+        return fault(concat("the pattern is too complex: the limit is ", limits.program_max,
+                            " instructions; repeat less with {n}"));
     return regex;
 }
 
-// Null: the function's result is an error.
-std::shared_ptr<const Regex> regex_argument(sqlite3_context* context, sqlite3_value** arguments, int index,
+// Null: the function's result is an error. The pattern may search all other arguments.
+std::shared_ptr<const Regex> regex_argument(sqlite3_context* context, std::span<sqlite3_value*> arguments, int index,
                                             std::string_view flags = {}) {
     const auto compile = [flags](std::string_view pattern) { return compile_regex(pattern, flags); };
-    auto regex = compiled_argument<Regex>(context, arguments, index, compile);
-    if (regex == nullptr || regex->flags == flags) return regex;
-    sqlite3_set_auxdata(context, index, nullptr, nullptr);
-    return compiled_argument<Regex>(context, arguments, index, compile);
+    auto regex = compiled_argument<Regex>(context, arguments.data(), index, compile);
+    if (regex != nullptr && regex->flags != flags) {
+        sqlite3_set_auxdata(context, index, nullptr, nullptr);
+        regex = compiled_argument<Regex>(context, arguments.data(), index, compile);
+    }
+    if (regex == nullptr || regex->compiled->ProgramSize() <= small_regex.program_max) return regex;
+    const std::uint64_t bytes_max = large_regex_steps_max / static_cast<std::uint64_t>(regex->compiled->ProgramSize());
+    std::uint64_t bytes = 0;
+    for (sqlite3_value* argument : arguments)
+        if (argument != arguments[static_cast<std::size_t>(index)]) bytes += argument_text(argument).size();
+    if (bytes <= bytes_max) return regex;
+    fail_with(context, concat(regex_fault, "so large a pattern can search at most ", bytes_max, " bytes; shorten it"),
+              Reason::bad_regex);
+    return nullptr;
 }
+
+// Counts what the searches for all matches in one text may have read.
+class SearchBudget {
+  public:
+    explicit SearchBudget(const Regex& regex)
+        : is_linear_(!regex.may_read_ahead && FlowFormatScope::allows_long_patterns()),
+          weight_(static_cast<std::size_t>((regex.compiled->ProgramSize() - 1) / small_regex.program_max + 1)) {}
+
+    // `rest_bytes`: from where a search began to the end of the text. False: the function's result is an error.
+    bool take(sqlite3_context* context, std::size_t rest_bytes) {
+        if (is_linear_ || (searched_bytes_ += weight_ * rest_bytes) <= searched_bytes_max) return true;
+        const std::string why =
+            concat(regex_fault, "each of the many matches may search the rest of this text, and the ", "limit is ",
+                   searched_bytes_max, " bytes in all. Use one call for each side of |");
+        fail_with(context, why);
+        sqlite3_result_error_code(context, SQLITE_TOOBIG);
+        return false;
+    }
+
+  private:
+    const bool is_linear_;
+    const std::size_t weight_;
+    std::size_t searched_bytes_ = 0;
+};
 
 re2::StringPiece piece_of(sqlite3_value* value) {
     const std::string_view text = argument_text(value);
@@ -83,7 +139,8 @@ re2::StringPiece piece_of(sqlite3_value* value) {
 template <int pattern_index>
 void regex_matches(sqlite3_context* context, int count, sqlite3_value** arguments) {
     if (has_null(count, arguments)) return;
-    const auto regex = regex_argument(context, arguments, pattern_index, count == 3 ? argument_text(arguments[2]) : "");
+    const auto regex = regex_argument(context, {arguments, arguments + count}, pattern_index,
+                                      count == 3 ? argument_text(arguments[2]) : "");
     if (regex == nullptr) return;
     sqlite3_result_int(context, RE2::PartialMatch(piece_of(arguments[1 - pattern_index]), *regex->compiled) ? 1 : 0);
 }
@@ -122,14 +179,15 @@ bool has_matching_value(std::string_view json, const RE2& regex, bool skips_adde
 
 void regex_matches_in_json(sqlite3_context* context, int count, sqlite3_value** arguments) {
     if (has_null(count, arguments)) return;
-    const auto regex = regex_argument(context, arguments, 1, count == 3 ? argument_text(arguments[2]) : "");
+    const auto regex =
+        regex_argument(context, {arguments, arguments + count}, 1, count == 3 ? argument_text(arguments[2]) : "");
     if (regex == nullptr) return;
     sqlite3_result_int(context, has_matching_value(argument_text(arguments[0]), *regex->compiled) ? 1 : 0);
 }
 
 template <bool skips_added_digits>
 void has_text(sqlite3_context* context, int count, sqlite3_value** arguments) {
-    const auto regex = regex_argument(context, arguments, 0, "i");
+    const auto regex = regex_argument(context, {arguments, arguments + count}, 0, "i");
     if (regex == nullptr) return;
     const bool skips = skips_added_digits && !record::seeks_added_digits(argument_text(arguments[0]));
     const auto matches = [&](std::string_view json) { return has_matching_value(json, *regex->compiled, skips); };
@@ -153,7 +211,7 @@ Status register_has_text(sqlite3* db, const char* name) {
 template <bool prefers_group>
 void regex_extract(sqlite3_context* context, int count, sqlite3_value** arguments) {
     if (has_null(count, arguments)) return;
-    const auto regex = regex_argument(context, arguments, 1);
+    const auto regex = regex_argument(context, {arguments, arguments + count}, 1);
     if (regex == nullptr) return;
     const int groups = regex->compiled->NumberOfCapturingGroups();
     const int group = count == 3 ? sqlite3_value_int(arguments[2]) : prefers_group ? std::min(groups, 1) : 0;
@@ -175,16 +233,16 @@ std::size_t after_match(re2::StringPiece text, std::size_t end, bool is_empty) {
 
 void regex_extract_all(sqlite3_context* context, int count, sqlite3_value** arguments) {
     if (has_null(count, arguments)) return;
-    const auto regex = regex_argument(context, arguments, 1);
+    const auto regex = regex_argument(context, {arguments, arguments + count}, 1);
     if (regex == nullptr) return;
     const re2::StringPiece text = piece_of(arguments[0]);
     re2::StringPiece found;
     std::string out = "[";
-    for (std::size_t from = 0, searched = 0; from <= text.size();) {
+    SearchBudget budget(*regex);
+    for (std::size_t from = 0; from <= text.size();) {
         if (!regex->compiled->Match(text, from, text.size(), RE2::UNANCHORED, &found, 1)) break;
-        searched += text.size() - from;
-        if (searched > searched_bytes_max || out.size() > made_bytes_limit(context))
-            return sqlite3_result_error_toobig(context);
+        if (!budget.take(context, text.size() - from)) return;
+        if (out.size() > made_bytes_limit(context)) return sqlite3_result_error_toobig(context);
         if (out.size() > 1) out += ',';
         record::append_json_string({found.data(), found.size()}, out);
         from = after_match(text, static_cast<std::size_t>(found.end() - text.begin()), found.empty());
@@ -195,19 +253,19 @@ void regex_extract_all(sqlite3_context* context, int count, sqlite3_value** argu
 
 void regex_groups(sqlite3_context* context, int count, sqlite3_value** arguments) {
     if (has_null(count, arguments)) return;
-    const auto regex = regex_argument(context, arguments, 1, argument_text(arguments[2]));
+    const auto regex = regex_argument(context, {arguments, arguments + count}, 1, argument_text(arguments[2]));
     if (regex == nullptr) return;
     const re2::StringPiece text = piece_of(arguments[0]);
     const int groups = regex->compiled->NumberOfCapturingGroups();
     std::vector<re2::StringPiece> found(static_cast<std::size_t>(groups) + 1);
     std::string out = "[";
-    for (std::size_t from = 0, searched = 0; from <= text.size();) {
+    SearchBudget budget(*regex);
+    for (std::size_t from = 0; from <= text.size();) {
         if (!regex->compiled->Match(text, from, text.size(), RE2::UNANCHORED, found.data(), groups + 1)) break;
-        searched += text.size() - from;
+        if (!budget.take(context, text.size() - from)) return;
         out += out.size() == 1 ? "[" : ",[";
         for (std::size_t i = groups == 0 ? 0 : 1; i < found.size(); ++i) {
-            if (searched > searched_bytes_max || out.size() > made_bytes_limit(context))
-                return sqlite3_result_error_toobig(context);
+            if (out.size() > made_bytes_limit(context)) return sqlite3_result_error_toobig(context);
             if (found[i].data() == nullptr) out += "null";
             if (found[i].data() != nullptr) record::append_json_string({found[i].data(), found[i].size()}, out);
             out += i + 1 < found.size() ? ',' : ']';
@@ -221,24 +279,25 @@ void regex_groups(sqlite3_context* context, int count, sqlite3_value** arguments
 // RE2::GlobalReplace has no bound on what it makes.
 void regex_replace(sqlite3_context* context, int count, sqlite3_value** arguments) {
     if (has_null(count, arguments)) return;
-    const auto regex = regex_argument(context, arguments, 1, count == 4 ? argument_text(arguments[3]) : "");
+    const auto regex =
+        regex_argument(context, {arguments, arguments + count}, 1, count == 4 ? argument_text(arguments[3]) : "");
     if (regex == nullptr) return;
     const RE2& compiled = *regex->compiled;
     const re2::StringPiece text = piece_of(arguments[0]), by = piece_of(arguments[2]);
-    std::string fault = "a replacement has at most 1000 bytes";
-    if (by.size() > regex_bytes_max || !compiled.CheckRewriteString(by, &fault))
+    std::string fault = concat("a replacement has at most ", regex_limits().bytes_max, " bytes");
+    if (by.size() > regex_limits().bytes_max || !compiled.CheckRewriteString(by, &fault))
         return fail_with(context, concat(regex_fault, fault), Reason::bad_regex);
     const std::size_t bytes_max = made_bytes_limit(context);
     const auto references = static_cast<std::size_t>(std::count(by.begin(), by.end(), '\\'));
     std::vector<re2::StringPiece> found(static_cast<std::size_t>(RE2::MaxSubmatch(by)) + 1);
     const auto groups = static_cast<int>(found.size());
     std::string out;
-    std::size_t copied = 0, searched = 0;
+    std::size_t copied = 0;
+    SearchBudget budget(*regex);
     for (std::size_t from = 0; from <= text.size();) {
         if (!compiled.Match(text, from, text.size(), RE2::UNANCHORED, found.data(), groups)) break;
-        searched += text.size() - from;
-        if (searched > searched_bytes_max || out.size() + references * found[0].size() > bytes_max)
-            return sqlite3_result_error_toobig(context);
+        if (!budget.take(context, text.size() - from)) return;
+        if (out.size() + references * found[0].size() > bytes_max) return sqlite3_result_error_toobig(context);
         const auto begin = static_cast<std::size_t>(found[0].data() - text.data());
         out.append(text.data() + copied, begin - copied);
         compiled.Rewrite(&out, by, found.data(), groups);
@@ -281,6 +340,8 @@ Status register_regex_functions(sqlite3* db) {
 namespace weir::store {
 
 Result<WholeMatch> compile_whole_match(std::string_view pattern) {
+    const Format early = format_oldest;  // nothing counts its steps, so the pattern must be small
+    const FlowFormatScope limits_of(early);
     detail::Regex regex = TRY(detail::compile_regex(pattern, ""));
     return WholeMatch([compiled = std::shared_ptr<const RE2>(std::move(regex.compiled))](std::string_view text) {
         return RE2::FullMatch(re2::StringPiece(text.data(), text.size()), *compiled);

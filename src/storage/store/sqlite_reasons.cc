@@ -75,7 +75,13 @@ void classify(int code, std::string_view message, Error& error) {
 std::string limit_advice(sqlite3* db) {
     const std::string_view message = sqlite3_errmsg(db);
     if (message == "LIKE or GLOB pattern too complex")  // from our own function, which has its own limit
-        return concat("; the limit is ", Pattern::bytes_max, " bytes. instr(x, 'text') > 0 finds a longer text");
+        return concat("; the limit is ", pattern_bytes_max(), " bytes. instr(x, 'text') > 0 finds a longer text");
+    if (message == "parser stack overflow")
+        return ": the statement is nested too deeply. The limit is about 15 subqueries, 18 CASEs in THEN or 30 "
+               "function "
+               "calls inside each other. Give the inner parts names with WITH";
+    if (message == "string or blob too big")
+        return concat("; the limit is ", sqlite3_limit(db, SQLITE_LIMIT_LENGTH, -1), " bytes");
     if (message == "DISTINCT is not supported for window functions")
         return ". Count with GROUP BY in a subquery, and join that. For a running count, sum a flag such as "
                "row_number() OVER (PARTITION BY x ORDER BY ts) = 1 in an outer query";

@@ -154,7 +154,7 @@ void match_pattern(sqlite3_context* context, int count, sqlite3_value** argument
     const auto is_blob = [](auto* argument) { return sqlite3_value_type(argument) == SQLITE_BLOB; };
     if (!matches_blobs && std::any_of(arguments, arguments + 2, is_blob)) return sqlite3_result_int(context, 0);
     const std::string_view text = argument_text(arguments[0]);
-    if (text.size() > Pattern::bytes_max) return sqlite3_result_error(context, "LIKE or GLOB pattern too complex", -1);
+    if (text.size() > pattern_bytes_max()) return sqlite3_result_error(context, "LIKE or GLOB pattern too complex", -1);
     char32_t escape = 0;
     if (count == 3) {
         if (has_null(1, arguments + 2)) return;
@@ -169,7 +169,13 @@ void match_pattern(sqlite3_context* context, int count, sqlite3_value** argument
         known = made.get();
     }
     const std::string_view searched = argument_text(arguments[1]);
-    sqlite3_result_int(context, known->pattern.matches(ends_at_zero ? before_nul(searched) : searched) ? 1 : 0);
+    if (const std::optional<bool> matches = known->pattern.matches(ends_at_zero ? before_nul(searched) : searched))
+        sqlite3_result_int(context, *matches ? 1 : 0);
+    else
+        fail_with(context,
+                  concat("LIKE or GLOB would take more than ", Pattern::steps_max,
+                         " steps for this text. Shorten the pattern, or use instr(x, 'text') > 0"),
+                  Reason::pattern_too_long);
     if (made != nullptr)
         sqlite3_set_auxdata(context, 0, made.release(), [](void* old) { delete static_cast<Known*>(old); });
 }

@@ -215,7 +215,7 @@ def test_postgres_changes_a_long_insert_is_stored_as_a_whole() -> None:
         server.sql("CREATE STREAM s (n INTEGER, t TEXT) ON ERROR REJECT")
         text = "), (" + "x" * 1000
         insert = "INSERT INTO s (n, t) VALUES " + ", ".join(f"({n}, '{text}')" for n in range(250))
-        for last, want in ("('bad', '')", "22P02"), ("(1, 2 3)", "42601"), (f"(1, '{text * 100}')", "54000"):
+        for last, want in ("('bad', '')", "22P02"), ("(1, 2 3)", "42601"):
             assert state(session, f"{insert}, {last}") == want
         session.execute(f"BEGIN; {insert}; ROLLBACK")
         assert numbers(server) == []

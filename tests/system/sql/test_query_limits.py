@@ -1,19 +1,145 @@
-"""A limit that SQLite enforces answers with its number."""
-from support.harness import Server
-from support.statements import refusal
+"""The limits of the manual, each just below it and far beyond it, where a quick error names the limit."""
+import json
+import time
+from collections.abc import Callable
+from typing import Any, NamedTuple
+
+import pytest
+
+from support.harness import Server, peak_memory, wait_live
+from support.postgres import PostgresServer, connect, failure
 
 
-def test_query_limits_give_their_number():
-    def listed(item, count, between=", "):
-        return between.join([item] * count)
+def listed(item: str, count: int, between: str = ", ") -> str:
+    return between.join(item.replace("#", str(n)) for n in range(count))
 
+
+def nested(before: str, count: int, after: str, middle: str = "1") -> str:
+    return listed(before, count, "") + middle + after * count
+
+
+class Limit(NamedTuple):
+    """`statement` makes a statement of this size. The last words of the error may be shared with other limits."""
+    statement: Callable[[int], str]
+    below: int
+    beyond: int
+    named: str
+
+
+SQL_LIMITS = [
+    Limit(lambda n: f"SELECT length('{'x' * n}')", 10_000_000, 30_000_000, "16 MiB"),
+    Limit(lambda n: f"SELECT 7 IN ({listed('#', n)})", 20_000, 1_000_000, "250000 words"),
+    Limit(lambda n: f"SELECT {listed('1', n)}", 2000, 4000, "2000 columns"),
+    Limit(lambda n: f"SELECT 1 AS n ORDER BY {listed('n', n)}", 500, 4000, "2000 terms"),
+    Limit(lambda n: "SELECT " + nested("(", n, " OR 0)"), 240, 20_000, "250 levels"),
+    Limit(lambda n: "SELECT " + listed("1", n, " + "), 590, 20_000, "600 operators"),
+    Limit(lambda n: nested("SELECT * FROM (", n, ")", "SELECT 1"), 14, 60, "15 subqueries"),
+    Limit(lambda n: "SELECT " + nested("abs(", n, ")"), 28, 200, "30 function calls"),
+    Limit(lambda n: f"SELECT coalesce({listed('1', n)})", 127, 1000, "127 arguments"),
+    Limit(lambda n: listed("SELECT 1", n, " UNION "), 500, 5000, "500 queries"),
+    Limit(lambda n: f"SELECT lpad('x', {n})", 4096, 10 ** 9, "4096"),
+    Limit(lambda n: f"SELECT 'a' LIKE '{'a' * n}'", 50_000, 500_000, "50000 bytes"),
+    Limit(lambda n: f"SELECT 'a' ~ '{'a' * n}'", 32_768, 500_000, "32768 bytes"),
+    Limit(lambda n: f"SELECT repeat('a', {n}) ~ '{'b' * 20_000}'", 70_000, 900_000, "can search at most"),
+    Limit(lambda n: f"SELECT regexp_replace(repeat('a', {n}), 'a.z+y|a', '', 'g')", 40_000, 900_000, "1073741824 bytes"),
+    Limit(lambda n: f"SELECT length(zeroblob({n}))", 16 << 20, 10 ** 9, "16777216 bytes"),
+]
+DEFINITION_LIMITS = [
+    Limit(lambda n: f"CREATE STREAM wide{n} ({listed('c# TEXT', n)})", 200, 2000, "200 columns"),
+    Limit(lambda n: f"CREATE STREAM split{n} (a TEXT) PARTITIONS {n}", 256, 10 ** 6, "256"),
+    Limit(lambda n: f"CREATE STREAM {'n' * n} (a TEXT)", 249, 50_000, "249"),
+    Limit(lambda n: f"CREATE STREAM long{n} (a TEXT DEFAULT '{'x' * n}')", 99_000, 5_000_000, "100000 bytes"),
+    Limit(lambda n: f"CREATE STREAM path{n} (a TEXT FROM '${'.a' * n}')", 16, 1000, "16"),
+    Limit(lambda n: f"CREATE VIEW plain{n} AS SELECT '{'x' * n}' AS a", 32_000, 90_000, "32"),
+    Limit(lambda n: f"CREATE MATERIALIZED VIEW hop{n} AS SELECT window_start, count(*) AS n FROM HOP(s, {n}s, 1s) "
+                    "GROUP BY window_start", 1000, 10 ** 6, "1000"),
+    Limit(lambda n: f"CREATE STREAM union{n} AS {listed('SELECT k FROM s', n, ' UNION ALL ')}", 16, 1000, "16"),
+    Limit(lambda n: f"CREATE STREAM items{n} AS SELECT {listed('k AS c#', n)} FROM s", 199, 2000, "199"),
+    Limit(lambda n: f"CREATE STREAM over{n} AS SELECT {listed('lag(k, 1#) OVER (ORDER BY ts) AS c#', n)} FROM s",
+          32, 150, "32"),
+    Limit(lambda n: f"CREATE STREAM joins{n} AS SELECT s.k FROM s {listed('JOIN t AS t# ON t#.k = s.k', n, ' ')}",
+          8, 200, "8"),
+    Limit(lambda n: f"CREATE MATERIALIZED VIEW top{n} AS SELECT k FROM t ORDER BY k LIMIT {n}", 10_000, 10 ** 9,
+          "10000"),
+]
+
+
+@pytest.mark.costly
+@pytest.mark.parametrize("limits", [SQL_LIMITS, DEFINITION_LIMITS], ids=["queries", "definitions"])
+def test_query_limits_give_their_number(limits: list[Limit]) -> None:
     with Server() as server:
-        for statement, want in ((f"SELECT {listed('?', 101)}", "100 parameters"),
-                                (listed("SELECT 1", 21, " UNION "), "20 queries"),
-                                (f"SELECT 'a' LIKE '{'a' * 101}'", "100 bytes"),
-                                (f"SELECT {listed('1', 501)}", "500 columns"),
-                                (f"SELECT 1 AS n ORDER BY {listed('n', 501)}", "500 terms"),
-                                (f"SELECT coalesce({listed('1', 33)})", "32 arguments")):
-            assert "the limit is " + want in refusal(server, statement, 400), want
-        assert server.sql("SELECT 7 IN (SELECT value FROM json_each(?))", params=[str(list(range(200)))])[0][0]
-        assert server.sql(listed(f"SELECT * FROM ({listed('SELECT 1', 20, ' UNION ')})", 2, " UNION ")) == [[1]]
+        server.sql("CREATE STREAM s (k INTEGER, ts TIMESTAMP) EVENT TIME ts PARTITIONS 1")
+        server.sql("CREATE TABLE t (k INTEGER PRIMARY KEY)")
+        faults = []
+        for limit in limits:
+            status, _, answer = server.sql_answer(limit.statement(limit.below))
+            if status != 200:
+                faults.append((limit.named, "below", answer[:300]))
+            began = time.monotonic()
+            status, _, answer = server.sql_answer(limit.statement(limit.beyond))
+            if status not in (400, 413) or limit.named not in json.loads(answer)["detail"].replace(",", ""):
+                faults.append((limit.named, "beyond", status, answer[:300]))
+            assert time.monotonic() - began < 20, limit.named
+        assert faults == []
+        assert peak_memory(server.pid()) < 400 << 20
+
+
+CHAINS = [
+    (listed("k = #", 3000, " OR "), 1),
+    (listed("k <> 1#", 3000, " AND "), 1),
+    ("(" * 150 + "k = 0" + listed(" OR k = #)", 150, ""), 1),
+    (nested("CASE WHEN k = # THEN # ELSE ", 100, " END", "-1"), 7),
+    ("(" * 150 + "k" + " + 1)" * 150, 157),
+]
+
+
+@pytest.mark.costly
+def test_long_chains_work_on_both_ports_and_in_flows() -> None:
+    with PostgresServer() as server, connect(server.postgres) as session:
+        server.sql("CREATE STREAM s (k INTEGER)")
+        server.post("s", '{"k": 7}')
+        for number, (chain, want) in enumerate(CHAINS):
+            assert server.sql(f"SELECT {chain} AS x FROM s") == [[want]], number
+            assert session.execute(f"SELECT {chain} AS x FROM s").fetchall() == [(want,)], number
+            server.sql(f"CREATE STREAM d{number} AS SELECT {chain} AS x FROM s")
+            wait_live(server, f"d{number}")
+            assert server.sql(f"SELECT x FROM d{number}") == [[want]], number
+
+
+@pytest.mark.costly
+def test_a_parameter_can_be_as_large_as_an_event() -> None:
+    text, keys = "it's é" * 1_000_000, [f"{n:036}" for n in range(5000)]
+    with PostgresServer() as server, connect(server.postgres) as session:
+        server.sql("CREATE TABLE t (k TEXT PRIMARY KEY, doc TEXT)")
+        session.execute("INSERT INTO t VALUES (%s, %s)", ["a", text])
+        server.sql("INSERT INTO t VALUES (?, ?)", params=["b", text[:600_000]])
+        assert session.execute("SELECT k FROM t WHERE doc = %s", [text]).fetchall() == [("a",)]
+        session.execute("UPDATE t SET doc = %s WHERE k = 'b'", [text[:300_000]])
+        assert server.sql("SELECT length(doc) FROM t ORDER BY k") == [[len(text)], [300_000]]
+        server.sql("INSERT INTO t (k) VALUES " + ", ".join(f"('{key}')" for key in keys))
+        assert server.sql(f"SELECT count(*) FROM t WHERE k IN ({listed('?', 5000)})", params=keys) == [[5000]]
+        assert session.execute("DELETE FROM t WHERE k = ANY(%s)", [keys]).rowcount == 5000
+        assert "65535" in server.sql_answer("SELECT 1", params=[1] * 200_000)[2].decode()
+        assert "16777216" in failure(session, "SELECT '" + "x" * 20_000_000 + "'")
+
+
+@pytest.mark.costly
+def test_stored_flows_take_long_patterns_from_the_raise_to_format_11() -> None:
+    def send(server: Any, number: int) -> None:
+        event = {"n": number, "body": "ab  " * 30_000, "rule": "%" + "ab  " * 40}
+        assert server.post("s", json.dumps(event))[0] == 200
+
+    with Server(env={"WEIR_STORAGE_HOLD_FORMAT": "true"}) as server:
+        server.sql("CREATE STREAM s (n INTEGER, body TEXT, rule TEXT)")
+        server.sql(r"CREATE STREAM d AS SELECT n, length(regexp_replace(body, '\s+', ' ', 'g')) AS size, "
+                   "body LIKE rule AS is_like FROM s")
+        wait_live(server, "d")
+        send(server, 1)
+        server.stop()
+        del server.env["WEIR_STORAGE_HOLD_FORMAT"]
+        server.start()
+        send(server, 2)
+        for _ in range(2):
+            assert server.sql("SELECT * FROM d ORDER BY n ALLOW STALE") == [[1, None, None], [2, 90_000, True]]
+            server.kill()
+            server.start()

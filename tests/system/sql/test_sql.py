@@ -28,14 +28,14 @@ HOSTILE = [
     ("SELECT randomblob(1000000000)", {413: {"too_large"}}),
     ("WITH RECURSIVE c(x, b) AS (SELECT 1, zeroblob(8000000) UNION ALL SELECT x + 1, zeroblob(8000000) FROM c) "
      "SELECT x FROM c ORDER BY b", RUNS_OUT),
-    ("SELECT 'x' LIKE '" + "%a" * 300 + "'", {400: {"sql_error"}}),
-    ("SELECT 'x' GLOB '" + "*a" * 300 + "'", {400: {"sql_error"}}),
+    ("SELECT 'x' LIKE '" + "%a" * 30_000 + "'", {400: {"sql_error"}}),
+    ("SELECT 'x' GLOB '" + "*a" * 30_000 + "'", {400: {"sql_error"}}),
     ("SELECT sum(replace(hex(zeroblob(500000 + value)), '00', 'a') LIKE '" + "%a_" * 30 + "b') FROM "
      "json_each('[" + ",".join("1" * 300) + "]'), hostile a, hostile b", {408: {"deadline"}}),
     ("SELECT " + "1+" * 3000 + "1", {400: {"sql_error"}}),
     ("SELECT " + "(" * 3000 + "1" + ")" * 3000, {400: {"sql_error"}}),
     ("SELECT 1" + " UNION ALL SELECT 1" * 500, {400: {"sql_error"}}),
-    ("SELECT '" + "x" * 200000 + "'", {413: {"too_large"}}),
+    ("SELECT '" + "x" * 20_000_000 + "'", {413: {"too_large"}}),
     ("SELECT load_extension('/tmp/x.so')", {400: {"sql_error"}}),
     ("SELECT writefile('/tmp/x', 'x')", {404: {"not_found"}}),
     ("SELECT readfile('/etc/passwd')", {404: {"not_found"}}),

@@ -32,7 +32,7 @@ TEST_CASE("Statements as text and as JSON") {
     f("application/json", "{\"query\":\"\\ud800\"}", {}, "invalid_argument");
     f("text/html", "SELECT 1", {}, "unsupported");
     f("", std::string(100'000, ' '), {}, std::string(100'000, ' '));
-    f("", std::string(100'001, ' '), {}, "too_large");
+    f("", std::string((16 << 20) + 1, ' '), {}, "too_large");
     f("", "x", {{"format", "ndjson"}}, "x");
     f("", "x", {{"format", "yaml"}}, "invalid_argument");
     f("", "x", {{"max_rows", "5"}, {"timeout_ms", "9"}, {"min_index", "0:1"}}, "x");

@@ -94,7 +94,7 @@ TEST_CASE("what reads only empty parts of the catalog may use what we lack") {
 
 TEST_CASE("depth and growth are bounded") {
     CHECK(described("SELECT 1" + repeated("+1", 5'000)).starts_with("54001"));
-    CHECK(described("SELECT 1" + repeated("+1", 100'000)).starts_with("54000"));
+    CHECK(described("SELECT 1" + repeated("+1", 130'000)).starts_with("54000"));
     CHECK(described(repeated("(", 5'000) + "SELECT 1" + repeated(")", 5'000)).starts_with("54001"));
     CHECK(described("SELECT " + repeated("quote_ident(", 40) + "'a'" + repeated(")", 40)).starts_with("54000"));
     CHECK(described(repeated("SELECT *, * FROM (", 40) + "SELECT 1" + repeated(") t", 40)).starts_with("54011"));

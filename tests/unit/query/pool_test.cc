@@ -175,7 +175,7 @@ TEST_CASE("pool: errors, with positions in the user's text") {
     QueryRequest large = request_for("SELECT 1");
     large.parameters = {{store::ValueType::text, 0, 0, std::string(17 << 20, 'x')}};
     CHECK(run(*pool, large) == "too_large");
-    CHECK(run(*pool, request_for("SELECT " + std::string(200'000, ' ') + "1")) == "too_large");
+    CHECK(run(*pool, request_for("SELECT " + std::string(16 << 20, ' ') + "1")) == "too_large");
     CHECK(run(*Pool::make(options_for(s.shard.dir() + "/none")), "SELECT 1") == "io_error");
     PoolOptions options = options_for(s.shard.dir());
     options.program = "/nowhere/weir";

@@ -213,22 +213,22 @@ TEST_CASE("errors carry a position and a kind") {
 
 TEST_CASE("limits of length, depth and memory") {
     ReaderFixture f;
-    CHECK(f.run("SELECT '" + std::string(100'001, 'x') + "'") == "error: too_large");
+    CHECK(f.run("SELECT '" + std::string(16 << 20, 'x') + "'") == "error: too_large");
     CHECK(f.run("SELECT " + std::string(400, '-') + "1").rfind("error: ", 0) == 0);
     std::string deep = "1";
     for (int i = 0; i < 300; ++i)
         deep = "(" + deep + "+1)";
     CHECK(f.run("SELECT " + deep) == "error: invalid_argument");
     std::string chain = "SELECT 1 WHERE 0";
-    for (int i = 0; i < 200; ++i)
+    for (int i = 0; i < 2'000; ++i)
         chain += " OR 1=2";
     CHECK(f.run(chain) == "");
     CHECK(f.run("SELECT length(zeroblob(100000000))") == "error: too_large");
     CHECK(f.run("SELECT length(printf('%.*f', 2000000000, 1.0))") == "null");
     CHECK(f.run("SELECT length(printf('%2000000000d', 1))") == "null");
-    CHECK(f.run("SELECT 'a' LIKE '" + std::string(101, '%') + "'").rfind("error: ", 0) == 0);
+    CHECK(f.run("SELECT 'a' LIKE '" + std::string(50'001, '%') + "'").rfind("error: ", 0) == 0);
     std::string compound = "SELECT 1";
-    for (int i = 0; i < 30; ++i)
+    for (int i = 0; i < 500; ++i)
         compound += " UNION ALL SELECT 1";
     CHECK(f.run(compound) == "error: invalid_argument");
 }

@@ -63,8 +63,8 @@ TEST_CASE("tokens: what is none") {
     tokens(":", "error at 0");
     tokens(std::string_view("a\0b", 3), "error at 1");
     tokens(std::string_view("'a\0b'", 5), "error at 2");
-    CHECK(tokenize(std::string(limits::sql_bytes_max, ' ')).has_value());
-    CHECK(tokenize(std::string(limits::sql_bytes_max + 1, ' ')).error().code == Errc::too_large);
+    CHECK(tokenize(std::string(limits::query_bytes_max, ' ')).has_value());
+    CHECK(tokenize(std::string(limits::query_bytes_max + 1, ' ')).error().code == Errc::too_large);
 }
 
 TEST_CASE("tokens: values and quotes") {

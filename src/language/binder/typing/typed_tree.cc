@@ -64,7 +64,7 @@ class Printer {
     }
 
     // A node that is printed twice may contain others that are.
-    bool is_too_long() const { return out_.sql.size() > 16 * limits::sql_bytes_max; }
+    bool is_too_long() const { return out_.sql.size() > 16 * limits::sql_bytes_max + 4 * statement_.size(); }
     Placed take() { return std::move(out_); }
 
   private:

@@ -248,7 +248,12 @@ std::string Translator::inserted_rows(const Change& change, const Relation& targ
             for (std::size_t i = 0; i < row.values.size(); ++i)
                 append_all(head, i == 0 ? "" : ",", value_at(row.values[i], i));
             head += ')';
-            if (!is_within_limits(row.span.first, 0) || head.size() > limits::sql_bytes_max) break;
+            if (!is_within_limits(row.span.first, 0) || head.size() > limits::query_bytes_max) break;
+            // SQLite compiles many rows in quadratic time, so the port divides them (halves_of_insert()).
+            if (change.rows.size() > 1 && head.size() > limits::sql_bytes_max && tree_.queries.empty()) {
+                fail(row.span.first, "54000", "the INSERT has too many rows for one part");
+                break;
+            }
         }
         return head;
     }

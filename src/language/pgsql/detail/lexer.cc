@@ -2,6 +2,7 @@
 // strings in plain quotes, ~~ as LIKE, and no `pg_catalog.` in front of a name. The named argument `days => 3` becomes
 // the two arguments `@days, 3`.
 #include "base/ascii.h"
+#include "base/limits.h"
 #include "base/reason.h"
 #include "pgsql/detail/translator.h"
 #include "pgsql/lexemes.h"
@@ -20,6 +21,7 @@ constexpr std::string_view only_our_keywords =
 constexpr std::string_view operator_marks = "+-*/<>=~!@#%^&|`?";
 constexpr std::string_view known_marks =
     "( ) , . ; : :: [ ] + - * / % ^ = <> != < <= > >= || ~ !~ ~* !~* & | << >> -> ->> #> #>> ? @> <@ =>";
+constexpr std::size_t lexed_tokens_max = 8 * limits::query_tokens_max;  // a long INSERT is divided afterwards
 
 class Lexer {
   public:
@@ -37,6 +39,7 @@ class Lexer {
                 return with_reason(Reason::unsupported_syntax,
                                    fault(concat("the operator ", last.text, " is not supported")));
             shorten();
+            if (tokens_.size() > lexed_tokens_max) return syntax::check_statement_size(0, tokens_.size()).error();
         }
         tokens_.push_back({TokenKind::end, text_.size(), {}});
         return std::move(tokens_);

@@ -13,7 +13,7 @@ namespace {
 using syntax::Compound;
 using syntax::Kind;
 
-constexpr std::size_t items_max = 500;  // SQLite's limit in our workers
+constexpr std::size_t items_max = 1664;  // as in PostgreSQL
 
 void append_to_list(std::string& list, const std::string& entry) {
     list += (list.empty() ? "" : ", ") + entry;

@@ -289,7 +289,12 @@ Result<Statement> parse_text(std::string_view text, bool is_saved) {
     if (plain) tokens = TRY(tokenize(*plain));
     if (is_row_change(tokens)) return row_change_of(tokens);
     Cursor cursor(std::move(tokens));
-    if (cursor.sees_any({"CREATE", "ALTER"})) TRY(check_nesting(cursor));
+    if (cursor.sees_any({"CREATE", "ALTER"})) {
+        if (text.size() > limits::sql_bytes_max)
+            return make_error(Errc::too_large, "a CREATE or an ALTER may have ", limits::sql_bytes_max,
+                              " bytes, this one has ", text.size());
+        TRY(check_nesting(cursor));
+    }
     Statement statement = TRY(parse_first(cursor));
     while (cursor.accept_op(";")) {
     }

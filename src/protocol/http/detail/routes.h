@@ -169,7 +169,8 @@ struct Route {
     bool reads_data = false;  // a node of a cluster first catches up with the leader
 };
 
-inline constexpr std::size_t sql_body_bytes_max = 1 * limits::mib;  // a statement in JSON, with its parameters
+inline constexpr std::size_t sql_body_bytes_max = limits::query_bytes_max;  // a statement in JSON, with its parameters
+inline constexpr std::size_t resend_body_bytes_max = 1 * limits::mib;
 
 inline constexpr std::size_t sample_body_bytes_max = 5 * limits::mib;  // the beginning of a file
 
@@ -230,7 +231,7 @@ inline constexpr auto routes = std::to_array<Route>({
     data_route(RouteId::fields, "fields", "/v1/streams/{stream}/fields", Scope::stream, handle_fields),
     data_route(RouteId::search, "search", "/v1/streams/{stream}/search", Scope::stream, handle_search),
     {RouteId::resend, "resend", "POST", "/v1/streams/{stream}/dead-letters/resend", Permission::write, Scope::stream,
-     Place::pool, handle_resend, sql_body_bytes_max, true},
+     Place::pool, handle_resend, resend_body_bytes_max, true},
     {RouteId::proposal, "proposal", "POST", "/v1/streams/{stream}/proposal", Permission::write, Scope::stream,
      Place::pool, handle_proposal, sample_body_bytes_max, true},
     {RouteId::identity, "identity", "GET", "/v1/streams/{stream}/identity", Permission::any_key, Scope::stream,

@@ -207,9 +207,9 @@ Status ExpandedQuery::write(const std::string& text, std::size_t query_at, const
     text_ += has_with ? ", " : " ";
     added_bytes_ = text_.size() - added_at_;
     text_.append(text, added_at_);
-    if (text_.size() <= limits::sql_bytes_max) return {};
-    return make_error(Errc::too_large, "with the views that it reads, the query has more than ", limits::sql_bytes_max,
-                      " bytes");
+    if (text_.size() <= limits::query_bytes_max) return {};
+    return make_error(Errc::too_large, "with the views that it reads, the query has more than ",
+                      limits::query_bytes_max, " bytes");
 }
 
 Error ExpandedQuery::in_own_text(Error error) const {
