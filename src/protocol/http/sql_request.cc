@@ -87,7 +87,22 @@ Result<std::vector<apply::DeclaredParameter>> named_parameters(const Json& list)
     return named;
 }
 
+// A value of two bytes takes ten times as much in a document, so they are counted first.
+bool has_few_values(std::string_view json) {
+    std::size_t commas = 0;
+    bool is_in_string = false;
+    for (std::size_t at = 0; at < json.size(); ++at) {
+        if (json[at] == '"') is_in_string = !is_in_string;
+        if (json[at] == ',' && !is_in_string) ++commas;
+        if (json[at] == '\\') ++at;
+    }
+    return commas <= limits::query_tokens_max;
+}
+
 Status read_json(std::string_view body, SqlRequest& out) {
+    if (!has_few_values(body))
+        return bad_input(concat("the request has more than ", limits::query_tokens_max,
+                                " values; a statement takes at most ", limits::query_parameters_max, " parameters"));
     const Json json = TRY(
         read_json_object(body,
                          "the body must be a JSON object: {\"query\": \"SELECT ...\"}; to send a plain statement use "

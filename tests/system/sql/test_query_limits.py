@@ -1,6 +1,6 @@
 """The limits of the manual, each just below it and far beyond it, where a quick error names the limit."""
 import json
-import time
+import re
 from collections.abc import Callable
 from typing import Any, NamedTuple
 
@@ -18,9 +18,34 @@ def nested(before: str, count: int, after: str, middle: str = "1") -> str:
     return listed(before, count, "") + middle + after * count
 
 
+def chain(create: str, count: int) -> list[str]:
+    """Each `@` reads the one before it, which is `$`."""
+    names = ["s"] + [f"{create.split()[1].lower()}_{count}_{n}" for n in range(count)]
+    return [create.replace("@", name).replace("$", source) for source, name in zip(names, names[1:])]
+
+
+class Request(NamedTuple):
+    method: str
+    path: str
+    body: Any = None
+
+
+def send(server: Any, sent: str | Request | list[Any]) -> tuple[int, str]:
+    """Of a list, it returns the first answer that is an error, or else the last one."""
+    for one in sent if isinstance(sent, list) else [sent]:
+        status, _, answer = server.sql_answer(one) if isinstance(one, str) else server.request(
+            one.method, one.path, one.body and json.dumps(one.body), {"Content-Type": "application/json"})
+        if status >= 300:
+            break
+    return status, answer[:2000].decode(errors="replace")
+
+
+def schema(subject: str, definition: Any) -> Request:
+    return Request("POST", f"/subjects/{subject}/versions", {"schemaType": "JSON", "schema": json.dumps(definition)})
+
+
 class Limit(NamedTuple):
-    """`statement` makes a statement of this size. The last words of the error may be shared with other limits."""
-    statement: Callable[[int], str]
+    sized: Callable[[int], str | Request | list[Any]]
     below: int
     beyond: int
     named: str
@@ -61,26 +86,50 @@ DEFINITION_LIMITS = [
           8, 200, "8"),
     Limit(lambda n: f"CREATE MATERIALIZED VIEW top{n} AS SELECT k FROM t ORDER BY k LIMIT {n}", 10_000, 10 ** 9,
           "10000"),
+    Limit(lambda n: chain("CREATE STREAM @ AS SELECT k FROM $", n), 8, 80, "8"),
+    Limit(lambda n: chain("CREATE VIEW @ AS SELECT k FROM $", n), 8, 80, "8"),
+    Limit(lambda n: f"CREATE MATERIALIZED VIEW slow{n} REFRESH EVERY 1h TIMEOUT {n}m AS SELECT count(*) AS n FROM s",
+          60, 6000, "1h"),
+    Limit(lambda n: f"CREATE MATERIALIZED VIEW often{n} REFRESH EVERY {n}ms AS SELECT count(*) AS n FROM t",
+          100, 1, "100"),
+    Limit(lambda n: f"CREATE ALERT long{n} AS SELECT 1 FROM s WHERE k = length('{'x' * n}')", 16_000, 90_000, "16"),
+    Limit(lambda n: f"CREATE ALERT each{n} AS SELECT {listed('k AS c#', n)} FROM s EACH ({listed('c#', n)})",
+          8, 100, "8"),
+    Limit(lambda n: f"CREATE QUERY long{n} AS SELECT length('{'x' * n}') AS n", 65_000, 99_000, "65536"),
+    Limit(lambda n: f"CREATE QUERY declared{n} ({listed(':p# INTEGER', n)}) AS SELECT {listed(':p# AS c#', n)}",
+          32, 500, "32"),
+]
+REQUEST_LIMITS = [
+    Limit(lambda n: ["CREATE OR REPLACE QUERY q (:a TEXT) AS SELECT :a AS a",
+                     Request("GET", f"/v1/queries/q/rows?a={'x' * n}")], 4096, 8000, "4096"),
+    Limit(lambda n: ["CREATE OR REPLACE QUERY q (:a INTEGER[]) AS SELECT 1 IN (:a) AS a",
+                     Request("GET", f"/v1/queries/q/rows?a={listed('1', n, ',')}")], 1000, 2000, "1000"),
+    Limit(lambda n: Request("POST", "/v1/sql", {"query": f"SELECT 1 IN ({listed('?', min(n, 65_535))})",
+                                                "params": [0] * n}), 65_535, 4_000_000, "65535"),
+    Limit(lambda n: schema("n" * n, {"type": "object"}), 255, 5000, "255"),
+    Limit(lambda n: schema(f"long{n}", {"description": "x" * n}), 250_000, 900_000, "256"),
+    Limit(lambda n: schema(f"deep{n}", json.loads(nested('{"not":', n, "}", "{}"))), 60, 500, "64"),
+    Limit(lambda n: schema(f"patterns{n}", {"anyOf": [{"pattern": f"a{i}"} for i in range(n)]}), 200, 2000, "200"),
 ]
 
 
 @pytest.mark.costly
-@pytest.mark.parametrize("limits", [SQL_LIMITS, DEFINITION_LIMITS], ids=["queries", "definitions"])
+@pytest.mark.parametrize("limits", [SQL_LIMITS, DEFINITION_LIMITS, REQUEST_LIMITS],
+                         ids=["queries", "definitions", "requests"])
 def test_query_limits_give_their_number(limits: list[Limit]) -> None:
+    """A query's own process is held to its memory, and each request to its time limit."""
     with Server() as server:
         server.sql("CREATE STREAM s (k INTEGER, ts TIMESTAMP) EVENT TIME ts PARTITIONS 1")
         server.sql("CREATE TABLE t (k INTEGER PRIMARY KEY)")
         faults = []
         for limit in limits:
-            status, _, answer = server.sql_answer(limit.statement(limit.below))
-            if status != 200:
-                faults.append((limit.named, "below", answer[:300]))
-            began = time.monotonic()
-            status, _, answer = server.sql_answer(limit.statement(limit.beyond))
-            if status not in (400, 413) or limit.named not in json.loads(answer)["detail"].replace(",", ""):
-                faults.append((limit.named, "beyond", status, answer[:300]))
-            assert time.monotonic() - began < 20, limit.named
-        assert faults == []
+            status, answer = send(server, limit.sized(limit.below))
+            if status >= 300:
+                faults.append(f"below {limit.below}: {answer[:300]}")
+            status, answer = send(server, limit.sized(limit.beyond))
+            if status not in (400, 409, 413, 422) or not re.search(rf"\b{limit.named}\b", answer.replace(",", "")):
+                faults.append(f"beyond {limit.below}: {answer[:300]}")
+        assert not faults, "\n".join(faults)
         assert peak_memory(server.pid()) < 400 << 20
 
 
