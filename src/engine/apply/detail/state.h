@@ -164,6 +164,7 @@ struct Applier::Stream : StreamProgress {
     std::int64_t highest_removed_ms() const;
     // The same of the events that are left, and were appended up to this time.
     std::int64_t highest_time_until_ms(std::int64_t append_ms) const;
+    bool may_end_elsewhere() const;  // on other nodes, because its flow has stopped (flows/disk_waits.cc)
     void note_removal(const log::PartitionLog& log, std::int64_t next_start);  // before its start moves there
     log::PartitionLog& partition(PartitionNo p) {
         return p == dead_letter_partition ? *dead : *partitions.at(static_cast<std::size_t>(p));

@@ -195,7 +195,7 @@ Status Applier::Flows::check_retraction(const log::Retract& retract) const {
         std::int64_t end = 0;
         for (const log::OffsetRange& range : remove.offsets)
             is_sound = is_sound && range.from >= std::exchange(end, range.to) && range.from < range.to;
-        if (!is_sound || end > stream.partition(remove.partition).end_offset())
+        if (!is_sound || (end > stream.partition(remove.partition).end_offset() && !stream.may_end_elsewhere()))
             return make_error(Errc::invalid_argument, "these are not ascending offsets of ", stream.def->name);
     }
     for (const auto* flows : {&retract.rebuilt, &retract.kept, &retract.erased}) {

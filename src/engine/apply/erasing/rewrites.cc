@@ -196,14 +196,19 @@ Status Applier::Rewrites::remove(const log::Remove& remove, std::int64_t append_
     Stream& stream = *TRY(stream_to_change(remove.stream));
     log::PartitionLog* const partition = find({remove.stream, remove.partition});
     std::int64_t end = 0;
-    for (const log::OffsetRange& range : remove.offsets) {
+    std::vector<log::OffsetRange> offsets = remove.offsets;
+    if (partition != nullptr && stream.may_end_elsewhere()) {
+        std::erase_if(offsets, [partition](const auto& range) { return range.from >= partition->end_offset(); });
+        if (!offsets.empty()) offsets.back().to = std::min(offsets.back().to, partition->end_offset());
+    }
+    for (const log::OffsetRange& range : offsets) {
         if (partition == nullptr || range.from < end || range.to <= range.from || range.to > partition->end_offset())
             return make_error(Errc::invalid_argument, "these are not ascending offsets of ", stream.def->name);
         end = range.to;
     }
     if (partition == nullptr || end <= partition->start_offset()) return {};
     TRY(partition->seal());
-    add(stream, remove.partition, {0, self_.applied(), remove.offsets}, append_ms);
+    add(stream, remove.partition, {0, self_.applied(), std::move(offsets)}, append_ms);
     note_removal(remove.stream, remove.partition == dead_letter_partition);
     return {};
 }

@@ -28,6 +28,10 @@ constexpr std::int64_t stop_after_us = 3'000'000, stop_despite_checkpoint_us = 3
 
 }  // namespace
 
+bool Applier::Stream::may_end_elsewhere() const {
+    return flow != nullptr && flow->deriver && flow->stopped();
+}
+
 void Applier::Flows::begin_growth(std::uint64_t event_bytes) {
     ++growth_turn_;
     turn_event_bytes_ = event_bytes;

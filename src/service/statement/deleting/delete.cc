@@ -982,9 +982,13 @@ class Deletion {
         const auto present = run_.context.catalog.snapshot();
         for (Part& part : parts_) {
             const apply::ViewPtr flow = present->flow(part.doomed.name);
-            if (flow == nullptr || flow->id != part.doomed.id || !flow->state.is_stopped() ||
-                !flow->traits().follows_rows)
+            if (flow == nullptr || flow->id != part.doomed.id || !flow->state.is_stopped()) continue;
+            if (!flow->traits().follows_rows) {
+                if (run_.context.shards != nullptr)
+                    append_all(part.doomed.note, part.doomed.note.empty() ? "not reached: " : ". Also not reached: ",
+                               "what other nodes had computed beyond this one when it stopped. Drop it to be sure");
                 continue;
+            }
             if (statement_.is_explained) part.doomed.count.reset();
             part.doomed.note = concat(
                 "not reached: it has stopped, and keeps the rows that it had. Drop it, or use "
