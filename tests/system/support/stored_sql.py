@@ -44,8 +44,8 @@ JSON = {"Content-Type": "application/json"}
 class Keyed(Server):
     """A token needs a key."""
 
-    def __init__(self, **env: str) -> None:
-        super().__init__(env={"WEIR_AUTH_KEYS": "ops:admin:" + hashlib.sha256(b"ops").hexdigest(), **env})
+    def __init__(self, data: str | None = None, **env: str) -> None:
+        super().__init__(data, env={"WEIR_AUTH_KEYS": "ops:admin:" + hashlib.sha256(b"ops").hexdigest(), **env})
 
     def request(self, method: str, path: str, body: Any = None, headers: Any = None, timeout: int = PATIENCE) -> Any:
         return super().request(method, path, body, {"Authorization": "Bearer ops", **(headers or {})}, timeout)

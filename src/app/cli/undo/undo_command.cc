@@ -1,6 +1,8 @@
 // `weir archive undo`: finds the moment before a removal of data, opens a copy of it in a temporary folder
 // (apply/past_shard.h), and brings the object or its events into the running cluster.
 #include "base/ascii.h"
+#include "base/format_rules.h"
+#include "base/semantics_rules.h"
 #include "binder/tokens.h"
 #include "cli/offline/archive_command.h"
 #include "cli/offline/offline.h"
@@ -8,12 +10,14 @@
 #include "cli/undo/undo.h"
 #include "cli/undo/undo_marks.h"
 #include "definitions/plain_view.h"
+#include "definitions/stored_sql.h"
 #include "definitions/tables.h"
 #include "os/real_disk.h"
 #include "os/temp_folder.h"
 #include "record/time.h"
 #include "shard/new_log.h"
 #include "sql/statement.h"
+#include "syntax/semantics_clause.h"
 
 #include <algorithm>
 #include <filesystem>
@@ -314,8 +318,14 @@ class UndoCommand {
 
     Status bring_back_plain_view(Undoing& undo, const apply::PlainView& view) const {
         const std::string& new_name = options_.as.empty() ? view.name : options_.as;
-        const std::string create = concat("CREATE VIEW ", sql::quoted_if_needed(new_name),
-                                          view.columns.empty() ? "" : " ", view.columns, " AS ", view.sql);
+        // A view from before an upgrade keeps its results.
+        const auto bound = apply::bound_plain_view(*undo.past.definitions().objects, view.name);
+        const bool is_old = bound && bound->has_old_rules &&
+                            static_cast<Format>(TRY(server_.select_number("SELECT min(format) FROM sys.nodes"))) >=
+                                since::corrected_queries;
+        const std::string create =
+            concat("CREATE VIEW ", sql::quoted_if_needed(new_name), view.columns.empty() ? "" : " ", view.columns,
+                   " AS ", is_old ? syntax::with_semantics(view.sql, semantics_of_old_query) : view.sql);
         undo.lines.push_back({new_name, apply::NameType::view, -1, {create}});
         undo.risks.clear();  // they are about events, and a plain view stores none
         if (options_.is_dry_run) return {};
