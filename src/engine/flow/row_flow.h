@@ -103,6 +103,8 @@ class RowFlow final : public Follower {
                   const std::vector<store::Value>* row);
     Status remove_before(ObjectId source, std::string_view key) override;
     Status drain() override;
+    // Of a rollup: the rows that change() has given it for expired windows stay in its totals for good.
+    Status expire_rows();
     // Does what waits for the end of an entry: it moves the clock, computes window functions, and applies a rollup's
     // KEEP by the watermark of its source. INT64_MIN leaves either where it is.
     Status end_entry(std::int64_t clock_ms, std::int64_t watermark_ms);

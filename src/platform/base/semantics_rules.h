@@ -28,6 +28,8 @@ constexpr int tables_skip_null_values = 12;
 constexpr int flows_equal_queries = 12;
 // An event for which an expression of a derived stream or table fails is a dead letter. Before, the value is NULL.
 constexpr int failures_are_dead_letters = 12;
+// A rollup that adds up events also counts those whose window its source has removed.
+constexpr int rollups_count_late_events = 12;
 // TRY_CAST converts without counting a failure.
 constexpr int quiet_try_casts = 12;
 // A row with too many elements for json_each is left out, and does not stop its view.

@@ -197,3 +197,38 @@ def test_a_plain_view_is_replaced_with_its_copies_or_without() -> None:
             server.sql(plain.format(clause, least))
             settled(server)
             assert total(server, "direct") == total(server, "nested") == wanted, (clause, least)
+
+
+def test_a_rollup_that_adds_up_counts_a_backfill_of_removed_windows() -> None:
+    chance = random.Random(7)
+    events: list[dict[str, Any]] = []
+    hours = ("MATERIALIZED VIEW hours AS SELECT window_start, k, count(*) AS events, sum(n) AS n, min(n) AS low, "
+             "max(n) AS high, sum(CAST(n AS DECIMAL(9, 2))) AS exact FROM TUMBLE(orders, 1h) WHERE n <> 3 GROUP BY 1, 2")
+    with Server() as server:
+        define(server)
+        replace(server, hours + " KEEP 2h")
+        create(server, "days", "SELECT k, bucket(window_start, '1d') AS day, sum(events) AS events, sum(n) AS n, "
+                               "min(low) AS low, max(high) AS high, sum(exact) AS exact FROM hours WHERE k <> 'c' "
+                               "GROUP BY 1, 2 KEEP FOREVER")
+        create(server, "overall", "SELECT sum(n) AS n FROM days")
+        for step in range(8):
+            newest = START + (3 + step) * DAY
+            some = [{"k": chance.choice("abc"), "n": chance.randrange(50), "ts": ts}
+                    for ts in [newest] + [START + chance.randrange(6) * DAY // 2 for _ in range(12)]]
+            send(server, "orders", some)
+            events += some
+            if step <= 5:
+                wait_for(lambda: not server.sql(f"SELECT 1 FROM hours WHERE window_start < {START + 2 * DAY}"), "KEEP")
+            if step == 3:
+                server.kill()
+                server.start()
+            if step == 5:
+                replace(server, hours + " KEEP 400d")
+            groups: dict[tuple[str, int], list[int]] = {}
+            for event in events:
+                if event["k"] != "c" and event["n"] != 3:
+                    groups.setdefault((event["k"], (event["ts"] - START) // DAY), []).append(event["n"])
+            assert server.sql("SELECT k, events, n, low, high, CAST(exact AS INTEGER) FROM days ORDER BY k, day") == [
+                [key[0], len(ns), sum(ns), min(ns), max(ns), sum(ns)] for key, ns in sorted(groups.items())], step
+            assert total(server, "overall") == sum(map(sum, groups.values()))
+        assert warnings_of(server, "SELECT * FROM days") == ""

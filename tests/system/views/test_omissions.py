@@ -170,7 +170,7 @@ def test_a_rollup_warns_of_an_event_for_a_removed_window() -> None:
     with Server() as server:
         server.sql(SALES)
         server.sql(f"CREATE {hours} KEEP 7d")
-        create(server, "months", "SELECT bucket(window_start, '1mo') AS m, sum(n) AS n FROM hours GROUP BY 1 "
+        create(server, "months", "SELECT bucket(window_start, '1mo') AS m, max(n) AS n FROM hours GROUP BY 1 "
                                  "KEEP FOREVER")
         send(server, "sales", [{"id": 1, "ts": START}, {"id": 2, "ts": START + 30 * DAY}])
         wait_for(lambda: len(rows(server, "hours")) == 1, "KEEP removes the old hour")
@@ -181,4 +181,4 @@ def test_a_rollup_warns_of_an_event_for_a_removed_window() -> None:
         for statement in f"CREATE OR REPLACE {hours}", "ALTER MATERIALIZED VIEW months REBUILD FROM RETAINED":
             server.sql(statement)
             settled(server)
-        assert server.sql("SELECT sum(n) FROM months") == [[3]] and warnings_of(server, "SELECT * FROM months") == ""
+        assert server.sql("SELECT max(n) FROM months") == [[2]] and warnings_of(server, "SELECT * FROM months") == ""

@@ -185,6 +185,7 @@ struct Applier::View {
     FlowState state;
     ViewPlan plan;
     std::unique_ptr<stream::Operator> op;  // of a view
+    record::Schema op_schema;              // of the rows that `op` is fed, if it has a KEEP
     std::vector<Stream*> inputs, tables;
     // By input: the columns that it was planned with, if ALTER has since moved or changed some that it does not read.
     std::map<ObjectId, record::Schema> planned_columns;
@@ -244,6 +245,7 @@ struct Applier::View {
     FlowTraits traits() const { return traits_of(type); }
     // It takes no more input. Whatever all replicas must decide alike asks `state` instead.
     bool stopped() const { return state.is_stopped() || is_skipped; }
+    bool is_rollup() const { return rows && rows->rollup() != nullptr; }
     bool is_plain_view() const { return kind == FlowKind::view && tables.empty() && followed.empty() && !rows; }
     Follower& follower() const { return rows ? static_cast<Follower&>(*rows) : *joined_views; }
     std::vector<ObjectId> source_ids() const;  // of sources(), `followed` and `queried`

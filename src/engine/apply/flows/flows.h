@@ -205,9 +205,15 @@ class Applier::Flows {
 
     Omissions omissions;
     Status write_omissions(View& view);  // in a row commit
-    void note_late_event(View& view, const stream::LateRow& late);
     Status forget_omitted_events(const log::Remove& removed);
     Status inherit_omissions(View& old, View& next);
+
+    // ---- late_events.cc
+
+    // `late`: those of `rows` that the view's operator has just found late.
+    Status pass_late_events(View& view, const stream::PartitionRows& rows, std::span<const stream::LateRow> late);
+    Status add_to_rollup(View& rollup, const View& source, const stream::PartitionRows& rows,
+                         std::span<const stream::LateRow> removed);
 
     // The rows of _unknown_zones, by packed id. Some may belong to flows that the replay has yet to create.
     std::map<std::uint64_t, std::int64_t> unknown_zones;

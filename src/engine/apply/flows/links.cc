@@ -121,6 +121,7 @@ Status Applier::Flows::open(View& view, FlowPlan plan) {
             aggregation.drafts = &self_.drafts_;
             view.op =
                 TRY(stream::open_aggregation(plan.joins.schema, aggregation, self_.drafts_, object_key('o', view.id)));
+            if (aggregation.keep_ms >= 0) view.op_schema = plan.joins.schema;
             break;
         }
         case FlowType::derived_stream:

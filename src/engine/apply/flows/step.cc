@@ -256,6 +256,7 @@ Status Applier::Flows::feed_operator(View& view, const stream::PartitionRows& ro
         stream::PartitionRows input = rows;
         input.base_offset += static_cast<std::int64_t>(from);
         input.rows = rows.rows.subspan(from, std::min(rows_a_step, rows.rows.size() - from));
+        const std::size_t late_before = view.late.size();
         const auto done = view.op->process(input, view.late);
         if (!done && done.error().code == Errc::overloaded) {
             rows_a_step = (input.rows.size() + 1) / 2;
@@ -263,6 +264,7 @@ Status Applier::Flows::feed_operator(View& view, const stream::PartitionRows& ro
         }
         view.changed = view.touched = true;
         TRY(done);
+        TRY(pass_late_events(view, input, std::span(view.late).subspan(late_before)));
         const std::uint64_t dirty = view.op->dirty_bytes();
         TRY(count_fed(std::max<std::uint64_t>(input.rows.size() * group_bytes, dirty - std::min(dirty, dirty_before))));
         TRY(grow(view, dirty - std::min(dirty, dirty_before)));
@@ -305,7 +307,6 @@ Status Applier::Flows::keep_late(View& view, std::string_view bytes) {
     while (next < late.size() && TRY(records.next(record))) {
         if (late[next].offset != record.offset) continue;
         const stream::LateRow& missed = late[next++];
-        note_late_event(view, missed);
         std::int64_t start_ms = missed.window_start_ms;
         for (std::uint32_t i = 0; i < missed.windows && !view.is_skipped; i++) {
             if (i > 0) start_ms = view.plan.aggregation.windows.next_start_ms(start_ms);

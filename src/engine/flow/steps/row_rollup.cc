@@ -2,6 +2,7 @@
 //
 // Its steps are the source, `map` steps, one `group`, and `map` steps. A row that expires leaves the source step's copy
 // and stays in its group. Nothing can take it out of there, so the rollup ignores its window from then on.
+// Only the late events of that window can still be added to it (apply/flows/late_events.cc).
 // If the source is a rollup itself, its buckets are the windows.
 //
 //   key                name                           value
@@ -72,8 +73,12 @@ Status RowFlow::pass_source_rows(const std::string& end, const OnSourceRows& on_
 Status RowFlow::expire_windows(std::int64_t before_ms) {
     if (before_ms <= progress_.expired_before_ms) return {};
     progress_.expired_before_ms = before_ms;
+    return expire_rows();
+}
+
+Status RowFlow::expire_rows() {
     const Step& group = steps_[rollup_step_];
-    TRY(pass_source_rows(stream::row_key_from(before_ms), [&](std::span<RowChange> rows) {
+    TRY(pass_source_rows(stream::row_key_from(progress_.expired_before_ms), [&](std::span<RowChange> rows) {
         progress_.has_expired_rows = true;
         return expire_in_groups(group.plan, group.prefix, *state_, rows);
     }));
