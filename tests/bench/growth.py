@@ -64,7 +64,7 @@ def cascade(server: Any, count: int, _seed: int) -> None:
         server.sql(f"CREATE MATERIALIZED VIEW v{i} AS SELECT user, sum(n + {i}) AS n FROM s GROUP BY user")
     server.post("s", "".join(f'{{"user":"u{i}","n":1}}\n' for i in range(100)))
     harness.wait_live(server, f"v{count - 1}")
-    server.sql("DELETE FROM s WHERE user = 'u1' CASCADE")
+    server.sql("DELETE FROM s WHERE user = 'u1' CASCADE", timeout_ms=10_000)  # the default
     assert server.sql(f"SELECT count(*) FROM v{count - 1}") == [[99]]
 
 

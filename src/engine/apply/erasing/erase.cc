@@ -80,10 +80,9 @@ Status Applier::Flows::list_keys(View& view) {
     }
     TRY(self_.database_->begin());
     TRY(database.exec(concat("DROP TABLE IF EXISTS ", table, "; CREATE TABLE ", table,
-                             view.kind == FlowKind::stream
-                                 ? "(" + names + ")"
-                                 : concat(" AS SELECT ", names, " FROM ", view_table(view.id), " LIMIT 0"))));
-    TRY(database.exec(concat("ALTER TABLE ", table, " ADD COLUMN _group")));
+                             view.kind == FlowKind::stream ? "(" + names + ", _group)"
+                                                           : concat(" AS SELECT ", names, ", NULL AS _group FROM ",
+                                                                    view_table(view.id), " LIMIT 0"))));
     const auto insert = TRY(database.prepare(concat("INSERT INTO ", table, " VALUES (", values, ", ?)")));
     const stream::OnKey on_key = [&](std::string_view key, const std::vector<store::Value>& row) -> Status {
         for (std::size_t c = 0; c < slots.size(); ++c)

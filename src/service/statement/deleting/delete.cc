@@ -49,6 +49,7 @@ constexpr std::chrono::seconds deletion_entry_patience{30};
 constexpr std::int64_t purge_patience_us = 30'000'000;
 constexpr std::int64_t build_patience_us = 3'000'000;
 constexpr int list_tries = 3;
+constexpr std::size_t listed_ahead_max = 64;
 constexpr std::size_t quoted_statement_bytes_max = 200, named_flows_max = 5;
 
 class Deletion {
@@ -334,9 +335,24 @@ class Deletion {
         return searched > 0 ? std::optional(others) : std::nullopt;
     }
 
+    // A listing changes the schema of view.db, which the next query parses as a whole. So the views that come next
+    // are listed at the same time, but never more of them than were needed so far.
+    Status list_keys_ahead(ObjectId flow) {
+        if (listed_ahead_.erase(flow) > 0) return {};
+        std::vector<std::pair<ObjectId, std::future<Result<LogIndex>>>> ahead;
+        auto next = std::ranges::find(views_behind_, flow);
+        while (next != views_behind_.end() && ++next != views_behind_.end() &&
+               ahead.size() < std::min(scanned_.size(), listed_ahead_max))
+            ahead.emplace_back(*next, TRY(propose_entry(log::Erase{*next, log::Erase::Step::list_keys})));
+        TRY(log_entry(log::Erase{flow, log::Erase::Step::list_keys}));
+        for (auto& [view, outcome] : ahead)
+            if (wait_for_entry(std::move(outcome))) listed_ahead_.insert(view);
+        return {};
+    }
+
     Status search_state(const record::Stream& relation, Doomed& doomed) {
         for (int tries = 1;; ++tries) {
-            TRY(log_entry(log::Erase{relation.id, log::Erase::Step::list_keys}));
+            TRY(list_keys_ahead(relation.id));
             Status found = search_.find_rows(doomed, &relation);
             // A derived stream has state only of OVER, whose keys have no hidden columns or members.
             if (found || (!relation.is_table() && is_unfit(found.error()))) return {};
@@ -724,6 +740,9 @@ class Deletion {
         if (statement_.cascade && parts_[0].doomed.kind == "stream" && run_.context.disk != nullptr &&
             std::ranges::any_of(flows, is_derived))
             trace_ = TRY(EventTrace::open(run_.context, parts_[0].doomed));
+        for (const apply::ViewPtr& flow : flows)
+            if (flow->type == apply::FlowType::aggregation && visible_->source(flow->name) != nullptr)
+                views_behind_.push_back(flow->id);
         for (const apply::ViewPtr& flow : flows) {
             reached_.push_back(flow->id);
             untraced_.insert(flow->id);
@@ -844,7 +863,9 @@ class Deletion {
 
     // ---- Logging
 
-    Result<LogIndex> log_entry(const log::Section& section) {
+    Result<LogIndex> log_entry(const log::Section& section) { return wait_for_entry(TRY(propose_entry(section))); }
+
+    Result<std::future<Result<LogIndex>>> propose_entry(const log::Section& section) {
         const auto promise = std::make_shared<std::promise<Result<LogIndex>>>();
         auto outcome = promise->get_future();
         const auto applied = [promise](LogIndex index, const Status& status) {
@@ -852,6 +873,10 @@ class Deletion {
         };
         if (!home_.propose({std::exchange(mark_, {}) + log::encode_section(section), applied, /*gives_id=*/true}))
             return Error{Errc::shutting_down, "the server is stopping"};
+        return outcome;
+    }
+
+    static Result<LogIndex> wait_for_entry(std::future<Result<LogIndex>> outcome) {
         if (outcome.wait_for(deletion_entry_patience) != std::future_status::ready)
             return Error{Errc::timed_out, "the log did not take an entry within 30 s"};
         return outcome.get();
@@ -1065,6 +1090,8 @@ class Deletion {
     std::vector<Part> parts_;             // the target's is the first
     std::vector<ObjectId> reached_;       // the target, and the flows below it
     std::vector<ObjectId> refreshed_;     // the refreshed views among those, which CASCADE runs again
+    std::vector<ObjectId> views_behind_;  // the aggregations among them, in the order of the search
+    std::set<ObjectId> listed_ahead_;     // those whose keys were listed for a search that is still to come
     std::set<ObjectId> erased_;           // the flows that CASCADE reaches by its condition
     std::optional<EventTrace> trace_;     // of CASCADE
     std::set<ObjectId> untraced_;         // the flows of which that may miss events
