@@ -310,7 +310,7 @@ class Planner {
                                   ", and this file describes shard ", own.value, ": move it to that shard's file");
         }
         TRY(check_ignored_columns(context_, caller_.streams, parsed));
-        TRY(check_rows_stay_protected(context_.catalog, caller_.streams, parsed));
+        TRY(check_rows_stay_protected(context_.catalog.snapshot(), caller_.streams, parsed));
         TRY(check_definition(run, parsed));
         if (const auto* view = std::get_if<sql::CreateView>(&parsed)) TRY(check_rollup_source(*view));
         fate = TRY(row_fate(*context_.catalog.snapshot(), past_of_, parsed));

@@ -94,7 +94,7 @@ Refusal delete_topic(const Call& call, std::string_view name) {
     drop.name = name;
     drop.sent.key = call.client->caller.name;
     const Status is_safe =
-        statement::check_rows_stay_protected(call.broker.parts.catalog, call.client->caller.streams, drop);
+        statement::check_rows_stay_protected(call.broker.parts.catalog.snapshot(), call.client->caller.streams, drop);
     if (!is_safe) return refusal_of_drop(call, is_safe.error());
     const auto unwritten = catalog::count_unwritten_events(call.broker.parts.catalog, drop.name);
     const auto dropped = call.broker.parts.catalog.drop(drop);
