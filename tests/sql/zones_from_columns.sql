@@ -3,7 +3,7 @@ CREATE TABLE c (id INTEGER PRIMARY KEY, zone TEXT);
 CREATE STREAM calls (id INTEGER, ts TIMESTAMP, EVENT TIME ts);
 INSERT INTO c VALUES (1, 'Asia/Tokyo'), (2, 'America/New_York'), (3, 'Nowhere');
 CREATE MATERIALIZED VIEW on_arrival AS
-  SELECT c.id, bucket(ts, '1mo', c.zone) AS m, count(*) AS n FROM calls JOIN c ON c.id = calls.id GROUP BY 1, 2;
+  SELECT c.id, bucket(ts, '1mo', c.zone) AS m, count(*) AS n FROM calls JOIN c FOR SYSTEM_TIME AS OF PROCTIME() ON c.id = calls.id GROUP BY 1, 2;
 CREATE MATERIALIZED VIEW followed AS
   SELECT c.id, bucket(ts, '1mo', c.zone) AS m, count(*) AS n FROM c JOIN calls ON c.id = calls.id GROUP BY 1, 2;
 CREATE STREAM dated AS SELECT c.id, (ts AT TIME ZONE c.zone)::date AS d FROM calls JOIN c ON c.id = calls.id;
