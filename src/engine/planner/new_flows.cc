@@ -272,12 +272,14 @@ Status check_new_columns(const Definitions& present, const sql::CreateView& view
     return checked ? checked : Error{checked.error().code, checked.error().detail};  // the sender has not seen the text
 }
 
-Status check_totals_stay(const Definitions& present, const sql::CreateView& view) {
+Status check_totals_stay(const Definitions& present, const sql::CreateView& sent) {
+    sql::CreateView view = sent;
+    sql::settle(view, newest_semantics(present.format));
     const record::StreamPtr root = present.root_stream(view.stream);
     if (view.is_refreshed() || root == nullptr) return {};
     ExpiryFinder finder(present);
     const sql::RowPlan rows = view.is_row_view ? TRY(finder.plan(view)) : sql::RowPlan();
-    if (!rows.shrinking.empty()) {
+    if (!rows.shrinking.empty() && !asks_for_earlier_rules(sent)) {
         const record::Expiry& expiry = rows.shrinking[0];
         return make_error(Errc::unsupported, "the totals of ", view.name, " would shrink when the KEEP of ",
                           expiry.view, " removes windows, after ", record::format_duration(expiry.keep_ms),

@@ -986,7 +986,7 @@ Result<Changed> LocalCatalog::create(const sql::CreateView& sent) {
         }
         TRY(apply::check_customers(*present, statement));
         if (replaced || present->views.find(statement.name) == nullptr)
-            TRY(apply::check_totals_stay(*present, statement));
+            TRY(apply::check_totals_stay(*present, as_written));
         const std::uint64_t epoch = TRY(claim({{}, statement.name, apply::NameType::view},
                                               present->views.find(statement.name) != nullptr, statement.if_not_exists));
         auto changed = create_object({log::ObjectKind::view, statement.name, sql::canonical(statement), epoch},

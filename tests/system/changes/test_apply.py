@@ -452,7 +452,7 @@ def test_apply_finds_nothing_to_do_after_a_formatter_has_rewritten_conditions():
         CREATE STREAM j AS SELECT o.id FROM orders o JOIN paid p
           ON p.id = o.id AND p.ts >= o.ts AND p.ts <= o.ts + interval '1' hour LATENESS 1m;
         CREATE MATERIALIZED VIEW joined AS SELECT c.country, count(*) AS n
-          FROM orders o JOIN customers c ON c.id = o.customer GROUP BY c.country;
+          FROM orders o JOIN customers FOR SYSTEM_TIME AS OF PROCTIME() c ON c.id = o.customer GROUP BY c.country;
         CREATE MATERIALIZED VIEW live AS SELECT sum(ifnull(cents, 0)) AS n FROM orders
           WHERE note NOT IN ('x') AND id IS NOT NULL AND id NOT LIKE 't%' AND cents != 7 FROM NOW;"""
     with Server() as server:

@@ -24,7 +24,7 @@ FLOWS = {
     "billed": "STREAM billed AS SELECT p.n FROM plays p JOIN paying m ON m.g = p.member",
     "unbilled": "STREAM unbilled AS SELECT p.n FROM plays p ANTI JOIN listed m ON m.g = p.member",
     "counted": "MATERIALIZED VIEW counted AS SELECT p.member, count(*) AS n FROM plays p "
-               "JOIN latest m ON m.g = p.member GROUP BY p.member",
+               "JOIN latest FOR SYSTEM_TIME AS OF PROCTIME() m ON m.g = p.member GROUP BY p.member",
 }
 ERASE_ANN = "DELETE FROM members WHERE id = 1 CASCADE"
 ENDLESS = "UPDATE work SET steps = '1000000000000'"
@@ -174,7 +174,8 @@ def test_flow_says_that_it_has_joined_a_table_between_truncate_and_load():
             "CREATE MATERIALIZED VIEW listed AS SELECT id FROM members",
             "CREATE STREAM billed AS SELECT p.member FROM plays p JOIN members m ON m.id = p.member",
             "CREATE MATERIALIZED VIEW counted AS SELECT p.member, count(*) AS n FROM plays p "
-            "JOIN listed m ON m.id = p.member GROUP BY p.member", "INSERT INTO plays VALUES (1)")
+            "JOIN listed FOR SYSTEM_TIME AS OF PROCTIME() m ON m.id = p.member GROUP BY p.member",
+            "INSERT INTO plays VALUES (1)")
         warning, = answer_of(server, empty)["warnings"]
         assert "billed" in warning and "counted" in warning
         run(server, load, "INSERT INTO plays VALUES (1)", "INSERT INTO members VALUES (2)")

@@ -10,7 +10,7 @@ FLOWS = {
     "named": "STREAM {} AS SELECT o.id, o.total, c.name FROM orders o JOIN people c ON c.id = o.person",
     "by_order": "MATERIALIZED VIEW {} AS SELECT id, count(*) AS n FROM named GROUP BY id",
     "by_buyer": "MATERIALIZED VIEW {} AS SELECT o.person AS id, count(*) AS n FROM orders o "
-                "JOIN people c ON c.id = o.person GROUP BY o.person",
+                "JOIN people FOR SYSTEM_TIME AS OF PROCTIME() c ON c.id = o.person GROUP BY o.person",
     "spent": "MATERIALIZED VIEW {} AS SELECT person, sum(total) AS total FROM orders GROUP BY person",
     "nested": "MATERIALIZED VIEW {} AS SELECT total, person FROM "
               "(SELECT person, sum(total) AS total FROM orders GROUP BY person) WHERE total > 0",

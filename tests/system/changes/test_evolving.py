@@ -93,7 +93,8 @@ READERS = [
     "MATERIALIZED VIEW {p}hours AS SELECT window_start, count(*) AS events, last(email) AS who FROM TUMBLE({s}, 1h) "
     "GROUP BY window_start, upper(g) HAVING upper(g) <> 'Z'",
     "MATERIALIZED VIEW {p}old AS SELECT window_start, g, sum(n) FROM TUMBLE({s}, 1h) GROUP BY 1, 2 SEMANTICS 2",
-    "MATERIALIZED VIEW {p}labels AS SELECT label, sum(e.n) AS total FROM {s} e JOIN {t} l ON l.k = e.g GROUP BY label",
+    "MATERIALIZED VIEW {p}labels AS SELECT label, sum(e.n) AS total FROM {s} e "
+    "JOIN {t} FOR SYSTEM_TIME AS OF PROCTIME() l ON l.k = e.g GROUP BY label",
     "MATERIALIZED VIEW {p}best AS SELECT *, row_number() OVER (PARTITION BY g ORDER BY n DESC) AS rank FROM {s} "
     "QUALIFY rank <= 2",
     "MATERIALIZED VIEW {p}nested AS WITH w AS (SELECT g, n + 1, email FROM {s}) SELECT g, sum(\"n + 1\") AS total, "
@@ -416,7 +417,8 @@ def test_evolving_three_nodes_stay_equal_while_senders_go_on_and_leaders_die():
         wait_for(lambda: cluster.nodes[0].sql("SELECT min(format) FROM sys.nodes") == [[FORMAT]], "the raise")
         for statement in ("STREAM s (id INTEGER, g INTEGER, n INTEGER DEFAULT 1, DEDUP KEY (id) WITHIN 1h)",
                           "TABLE t (gone TEXT, k INTEGER PRIMARY KEY, w INTEGER)",
-                          "MATERIALIZED VIEW sums AS SELECT sum(n * w) AS total FROM s JOIN t ON k = g",
+                          "MATERIALIZED VIEW sums AS SELECT sum(n * w) AS total FROM s "
+                          "JOIN t FOR SYSTEM_TIME AS OF PROCTIME() ON k = g",
                           "STREAM lines AS SELECT id, n FROM s", "VIEW plain AS SELECT sum(n) AS total FROM s",
                           "MATERIALIZED VIEW weights AS SELECT sum(w) AS w FROM t", "SINK pg FROM s INTO pg('pay')",
                           "SINK ice FROM s INTO lake('pay') FORMAT ICEBERG EVERY 200ms"):

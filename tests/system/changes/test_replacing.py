@@ -78,7 +78,7 @@ def test_replacing_streams_join_the_new_rows_from_then_on():
         server.sql("CREATE STREAM answers AS SELECT a.n, total, word FROM asks a LEFT JOIN v ON v.g = a.g")
         server.sql("CREATE STREAM below AS SELECT a.n, total FROM asks a ASOF JOIN v ON v.g <= a.g")
         server.sql("CREATE MATERIALIZED VIEW summed AS SELECT word, sum(total) AS total FROM asks a JOIN v "
-                   "ON v.g = a.g GROUP BY word")
+                   "FOR SYSTEM_TIME AS OF PROCTIME() ON v.g = a.g GROUP BY word")
         settled(server)
         send(server, "s", {"g": 1, "n": 1}, {"g": 2, "n": 2})
         send(server, "asks", {"g": 1, "n": 1}, {"g": 2, "n": 2})
@@ -167,7 +167,8 @@ def test_replacing_a_rebuild_forgets_deleted_events_and_takes_the_present_table(
         server.sql(EVENTS.format("s"))
         server.sql("CREATE TABLE prices (g INTEGER PRIMARY KEY, price INTEGER)")
         server.sql("INSERT INTO prices VALUES (1, 10)")
-        replace(server, "v", "SELECT s.g, sum(n * price) AS due FROM s JOIN prices p ON p.g = s.g GROUP BY s.g")
+        replace(server, "v", "SELECT s.g, sum(n * price) AS due FROM s "
+                             "JOIN prices FOR SYSTEM_TIME AS OF PROCTIME() p ON p.g = s.g GROUP BY s.g")
         replace(server, "total", "SELECT sum(due) AS due FROM v")
         send(server, "s", {"g": 1, "n": 1}, {"g": 1, "n": 500})
         server.sql("DELETE FROM s WHERE n = 500")

@@ -30,7 +30,8 @@ FLOWS = {
     "latest": "TABLE @latest AS SELECT g, m, d FROM @twice PRIMARY KEY (g)",
     "top": "MATERIALIZED VIEW @top AS SELECT s.g, total + m AS together FROM @sums s JOIN @latest l ON l.g = s.g",
     "overall": "MATERIALIZED VIEW @overall AS SELECT sum(together) AS together FROM @top",
-    "priced": "MATERIALIZED VIEW @priced AS SELECT s.g, sum(w) AS w FROM @s s JOIN @t t ON t.k = s.g GROUP BY s.g",
+    "priced": "MATERIALIZED VIEW @priced AS SELECT s.g, sum(w) AS w FROM @s s "
+              "JOIN @t FOR SYSTEM_TIME AS OF PROCTIME() t ON t.k = s.g GROUP BY s.g",
     "weights": "MATERIALIZED VIEW @weights AS SELECT sum(w) AS w, max(w) AS most FROM @t",
     "beside": "STREAM @beside AS SELECT s.g, c FROM @s s JOIN @sums v ON v.g = s.g",
 }

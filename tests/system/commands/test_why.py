@@ -82,8 +82,8 @@ def test_why_goes_by_the_row_that_a_table_had_when_the_event_arrived():
         create(server, "CREATE STREAM s (id INTEGER, who INTEGER, DEDUP KEY (id) WITHIN 1d)",
                "CREATE TABLE t (id INTEGER PRIMARY KEY, tier TEXT)", "INSERT INTO t VALUES (1, 'tin'), (2, 'gold')",
                "CREATE STREAM gold AS SELECT s.id FROM s JOIN t ON t.id = s.who AND t.tier = 'gold'",
-               "CREATE MATERIALIZED VIEW tiers AS SELECT t.tier, count(*) AS n FROM s JOIN t ON t.id = s.who "
-               "GROUP BY 1")
+               "CREATE MATERIALIZED VIEW tiers AS SELECT t.tier, count(*) AS n FROM s "
+               "JOIN t FOR SYSTEM_TIME AS OF PROCTIME() ON t.id = s.who GROUP BY 1")
         send(server, "s", *({"id": n, "who": n} for n in (1, 2, 3, 4)), {"id": 5})
         send(server, "t", {"id": 1, "tier": "gold"}, {"id": 2, "_deleted": True}, {"id": 3, "tier": "gold"})
         says(server, "s 1", gold="no partner: for its row in t, t.tier = 'gold' is false: t.tier is 'tin'",

@@ -94,7 +94,7 @@ def test_one_sender_of_odd_values_and_one_key_leaves_other_customers_their_answe
     with Server(env=BEHIND_PROXY) as server:
         create_analytics(server)
         rows(server, "CREATE MATERIALIZED VIEW page_pairs AS SELECT a.site, count(*) AS n FROM page_views a "
-                     "JOIN page_views b ON b.site = a.site GROUP BY 1 MAX 10000 PAIRS PER KEY")
+                     "JOIN page_views b ON b.site = a.site GROUP BY 1 MAX 10000 PAIRS PER KEY SEMANTICS 11")
         for q, text in enumerate(queries):
             rows(server, f"CREATE QUERY q{q} (:site TEXT) AS {text}")
         key, now = public_key(server), server_ms(server)

@@ -143,8 +143,9 @@ def test_row_views_a_stream_joins_a_view_as_it_is_and_readers_follow_keep():
         send(server, "hits", [{"k": "a", "ts": START}] * 2)
         on = "c.k = a.k AND c.window_start = bucket(a.ts, '1m')"
         create(server, "answers", f"SELECT n, hits FROM asks a LEFT JOIN counts c ON {on}", "STREAM")
-        create(server, "summed", f"SELECT sum(c.hits) AS hits FROM asks a JOIN counts c ON {on}")
-        create(server, "kept", "SELECT k, sum(hits) AS hits FROM counts GROUP BY k")
+        create(server, "summed", "SELECT sum(c.hits) AS hits FROM asks a "
+                                 f"JOIN counts FOR SYSTEM_TIME AS OF PROCTIME() c ON {on}")
+        create(server, "kept", "SELECT k, sum(hits) AS hits FROM counts GROUP BY k, window_start")
         send(server, "hits", [{"k": "a", "ts": START}])
         server.kill()
         server.start()

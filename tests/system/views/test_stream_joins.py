@@ -69,7 +69,7 @@ def test_stream_joins_other_spellings_equal_their_queries():
 def test_stream_joins_say_which_meaning_they_have():
     with Server() as server:
         shop(server, (1, 1), (3, 2))
-        assert "FOLLOW TABLES" in warnings_of(server, f"CREATE MATERIALIZED VIEW arrived AS {TOTALS}")
+        create(server, "arrived", TOTALS + " SEMANTICS 11")
         said = TOTALS.replace("JOIN c", "JOIN c FOR SYSTEM_TIME AS OF PROCTIME()")
         assert warnings_of(server, f"CREATE MATERIALIZED VIEW said AS {said}") == ""
         assert warnings_of(server, f"CREATE MATERIALIZED VIEW following AS {TOTALS} FOLLOW TABLES") == ""
@@ -79,8 +79,7 @@ def test_stream_joins_say_which_meaning_they_have():
         create(server, "no_key", TOTALS.replace("c.id = o.cust", "c.region = o.sku"))
         script = matches_its_definitions(server)
         assert script.count("FOLLOW TABLES") == 2, script
-        changes = apply(server, script.replace("FOLLOW TABLES", ""), "--dry-run")[1]
-        assert [step["name"] for step in changes] == ["following"], changes
+        assert apply(server, script.replace("FOLLOW TABLES", ""), "--dry-run")[1] == []
         changes = apply(server, f"CREATE MATERIALIZED VIEW arrived AS {TOTALS} FOLLOW TABLES", "--dry-run")[1]
         assert [step["name"] for step in changes] == ["arrived"], changes
         assert "meaning of arrived changes" in warnings_of(

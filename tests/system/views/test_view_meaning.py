@@ -129,7 +129,7 @@ def test_view_meaning_a_rollup_groups_by_date_and_reads_a_rollup():
                     "FROM hours GROUP BY 1, 2 KEEP 2d FROM RETAINED")[0]
         assert "bucket of days" in refusal(
             server, "CREATE MATERIALIZED VIEW v AS SELECT bucket(k, '1d') AS b, sum(v) AS v FROM days "
-                    "GROUP BY 1 KEEP 9d")[0]
+                    "GROUP BY 1 KEEP 9d FROM RETAINED")[0]
 
 
 def test_view_meaning_an_old_join_of_json_with_text_names_its_cure():
