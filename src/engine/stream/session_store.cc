@@ -84,7 +84,7 @@ Status SessionStore::add(const SessionRun& run) {
         if (!keeps_start) {
             TRY(sessions_->erase(run.key, {other_.start_ms, 0}));
             // Also a row that was never taken: after a crash the table may have it from the process before.
-            if (writes_changes) TRY(make_due(run.key, other_.start_ms, nullptr));
+            if (writes_changes) TRY(make_due(run.key, other_.start_ms, other_.id, nullptr));
         }
         TRY(absorb(other_));
     }
@@ -97,9 +97,10 @@ Status SessionStore::add(const SessionRun& run) {
     bytes_.clear();
     encode(session_, bytes_);
     TRY(sessions_->put(run.key, {session_.start_ms, 0}, bytes_));
-    return writes_changes ? make_due(run.key, session_.start_ms, &session_) : Status();
+    return writes_changes ? make_due(run.key, session_.start_ms, session_.id, &session_) : Status();
 }
 
+// The earlier session's id stays, so that a row has one place among those that are due.
 Status SessionStore::absorb(Session& other) {
     if (session_.id != 0) TRY(closing_->erase({}, {end_of(session_.listed_ms), session_.id}));
     session_.id = other.id;
@@ -182,7 +183,7 @@ Result<bool> SessionStore::settle_first() {
 Status SessionStore::close_first() {
     TRY(sessions_->erase(key_, {session_.start_ms, 0}));
     if (session_.set != 0) TRY(values_->erase_all(bytes_of(le64(session_.set))));
-    if (plan_.emit == Emit::final_rows) TRY(make_due(key_, session_.start_ms, &session_));
+    if (plan_.emit == Emit::final_rows) TRY(make_due(key_, session_.start_ms, session_.id, &session_));
     if (kept_ == nullptr) return {};
     bytes_.assign(bytes_of(lei64(session_.start_ms))).append(key_);
     TRY(kept_->put({}, {end_of(session_.last_ms), session_.id}, bytes_));
@@ -220,8 +221,7 @@ Status SessionStore::remove_rows_before(std::int64_t time_ms) {
         const std::optional<Timeline::Item> item = TRY(kept_->at_or_after({}, first_moment));
         if (!item || item->value.size() < sizeof(lei64)) return malformed_session();
         const Moment moment = item->moment;
-        key_.assign(item->value.substr(sizeof(lei64)));
-        TRY(make_due(key_, WireReader(item->value).i64(), nullptr));
+        TRY(make_due(item->value.substr(sizeof(lei64)), WireReader(item->value).i64(), moment.tie, nullptr));
         TRY(kept_->erase({}, moment));
         TRY(find_first_ends());
         TRY(timelines_.step());
@@ -262,29 +262,39 @@ Status SessionStore::find_first_ends() {
 
 // ---- Rows
 
-Status SessionStore::make_due(std::string_view key, std::int64_t start_ms, const Session* session) {
-    Moment place{start_ms, XXH3_64bits(key.data(), key.size())};
-    for (;; ++place.tie) {  // until the place is free or this key's own
-        const std::optional<Timeline::Item> item = TRY(due_->at_or_after({}, place));
-        if (!item || item->moment != place || WireReader(item->value).bytes() == key) break;
-    }
+Status SessionStore::make_due(std::string_view key, std::int64_t start_ms, std::uint64_t id, const Session* session) {
     bytes_.clear();
     WireWriter(bytes_).bytes(key);
     if (session != nullptr) encode(*session, bytes_);
-    TRY(due_->put({}, place, bytes_));
+    TRY(due_->put({}, {start_ms, id}, bytes_));
     return {};
 }
 
+// The timeline has the rows of one start by their ids, so they are sorted by the hashes of their keys first.
 Status SessionStore::for_each_due(const OnDue& on_due) {
-    return due_->for_each({}, first_moment, [&](const Timeline::Item& item) -> Result<bool> {
-        WireReader reader(item.value);
-        const std::string_view key = reader.bytes();
-        if (!reader.ok()) return malformed_session();
-        const bool is_gone = reader.at_end();
-        if (!is_gone) TRY(decode(item.moment.time_ms, reader.take(reader.left()), other_));
-        TRY(on_due(item.moment.time_ms, key, is_gone ? nullptr : &other_));
-        return true;
-    });
+    std::vector<std::pair<std::uint64_t, std::uint64_t>> hashes_and_ids;
+    for (std::optional<Timeline::Item> first = TRY(due_->at_or_after({}, first_moment)); first;) {
+        const Moment from = first->moment;
+        hashes_and_ids.clear();
+        TRY(due_->for_each({}, from, [&](const Timeline::Item& item) -> Result<bool> {
+            if (item.moment.time_ms != from.time_ms) return false;
+            const std::string_view key = WireReader(item.value).bytes();
+            hashes_and_ids.emplace_back(XXH3_64bits(key.data(), key.size()), item.moment.tie);
+            return true;
+        }));
+        std::ranges::sort(hashes_and_ids);
+        for (const auto& [hash, id] : hashes_and_ids) {
+            const std::optional<Timeline::Item> item = TRY(due_->at_or_after({}, {from.time_ms, id}));
+            WireReader reader(item ? item->value : "");
+            const std::string_view key = reader.bytes();
+            if (!reader.ok()) return malformed_session();
+            const bool is_gone = reader.at_end();
+            if (!is_gone) TRY(decode(from.time_ms, reader.take(reader.left()), other_));
+            TRY(on_due(from.time_ms, key, is_gone ? nullptr : &other_));
+        }
+        first = TRY(due_->at_or_after({}, {from.time_ms, UINT64_MAX}));
+    }
+    return {};
 }
 
 }  // namespace weir::stream::detail

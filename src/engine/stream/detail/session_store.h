@@ -9,7 +9,7 @@
 //   c        -            listed end, id    the group's key
 //   v        set u64      hash of a value   which count(DISTINCT) it is of, u16
 //   k        -            end, id           start i64 | the group's key. With KEEP: closed sessions that have a row
-//   r        -            start, key's hash the group's key (length u32, bytes) | as in s, or nothing: the row is gone
+//   r        -            start, id         the group's key (length u32, bytes) | as in s, or nothing: the row is gone
 //
 // An event that extends a session does not move it in `c`. It is moved when its listed end comes up, so that most
 // events change one item. Ids and listed ends depend on how events were cut into batches, so they differ
@@ -96,7 +96,7 @@ class SessionStore {
     Status merge_sets(Session& other);
     Status count_values(std::span<const SessionValue> values);
     std::uint64_t set_size(const Session& session) const;
-    Status make_due(std::string_view key, std::int64_t start_ms, const Session* session);
+    Status make_due(std::string_view key, std::int64_t start_ms, std::uint64_t id, const Session* session);
     Status list(std::string_view key, const Session& session);
     Result<bool> settle_first();
     Status close_first();
