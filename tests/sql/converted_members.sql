@@ -73,9 +73,9 @@ SELECT page < title AS a, page::text < title AS b, max(page, '') AS c, max(page:
 --> a | b | c  | d
 --> 0 | 1 | "" | "01"
 
--- A member does not make an integer beside it a REAL.
+-- A value that may be a member keeps its fraction in a division.
 SELECT min(1, price) / 5 AS a, min(1, price::real) / 5 AS b, coalesce(absent, 1) / 5 AS c,
        coalesce(absent::real, 1) / 5 AS d
 FROM (SELECT '{"price":2.5}' ->> 'price' AS price, '{}' ->> 'price' AS absent);
---> a | b   | c | d
---> 0 | 0.2 | 0 | 0.2
+--> a   | b   | c   | d
+--> 0.2 | 0.2 | 0.2 | 0.2

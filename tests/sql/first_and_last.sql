@@ -19,7 +19,9 @@ SELECT last(v ORDER BY created) AS l FROM every;
 --> l
 --> "oldest"
 
--- Without the event time, the first TIMESTAMP column decides.
+-- Without the event time, only the old rules let the first TIMESTAMP column decide.
 SELECT last(v) AS l FROM (SELECT created, v FROM d);
+--> error: last(x ORDER BY
+SELECT last(v) AS l FROM (SELECT created, v FROM d) SEMANTICS 11;
 --> l
 --> "oldest"

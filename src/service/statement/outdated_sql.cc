@@ -61,10 +61,6 @@ std::vector<sql::ScriptStatement> queries_of(std::string_view script) {
     return queries;
 }
 
-std::string query_as_it_runs(std::string_view query, bool is_old) {
-    return is_old ? syntax::with_semantics(query, semantics_of_old_query) : std::string(query);
-}
-
 // Writes a value for each BOOLEAN parameter, because a comparison with a member depends on that type.
 std::string with_sample_truths(const std::string& query, const apply::StoredSql& object) {
     if (object.kind->name != log::saved_query_kind_name) return query;
@@ -186,6 +182,10 @@ bool has_old_rules(std::string_view binding) {
     if (binding.empty()) return false;
     const Result<sql::BoundSql> bound = apply::decode_binding(binding);
     return bound && bound.value().has_old_rules;
+}
+
+std::string query_as_it_runs(std::string_view query, bool is_old) {
+    return is_old ? syntax::with_semantics(query, semantics_of_old_query) : std::string(query);
 }
 
 std::string by_rules_of(Format in_force, std::string statement) {

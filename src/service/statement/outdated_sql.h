@@ -39,6 +39,8 @@ inline constexpr std::string_view keeps_semantics_note =
 // Whether the stored text of this encoded binding has not been settled. False if there is no binding.
 bool has_old_rules(std::string_view binding);
 
+// Adds the clause of the old rules to a query that `is_old` and states no SEMANTICS.
+std::string query_as_it_runs(std::string_view query, bool is_old);
 // Returns the statement as a worker must get it. Queries keep their old rules until the format is raised.
 std::string by_rules_of(Format in_force, std::string statement);
 

@@ -59,9 +59,9 @@ bool has_same_parameters(const std::string& first, const std::string& second) {
 
 Warnings type_doubts(SqlCheck& check, const sql::BoundSql& text, SqlUse use = SqlUse::definition) {
     Warnings doubts;
+    const sql::FindShape find = [&check](std::string_view name) { return check.relations.find(name); };
     for (const sql::ScriptStatement& statement : sql::statements_of(text.sql))
-        if (const auto query =
-                sql::rewrite_query(statement.text, [&check](auto name) { return check.relations.find(name); })) {
+        if (const auto query = sql::rewrite_query(query_as_it_runs(statement.text, text.has_old_rules), find)) {
             add_all(doubts, query.value().warnings);
             if (use == SqlUse::change) add_all(doubts, query.value().doubts_in_change);
         }

@@ -53,7 +53,7 @@ QueryBounds bounds_of(const Cursor& cursor, std::size_t first) {
         if (depth == 0 &&
             (is_clause || token.is(";") || (has_from && token.is_word("KEEP") && next.is_word("HISTORY"))))
             break;
-        if (is_clause) bounds.inner_clause = bounds.end;
+        if (is_clause && !token.is_word("SEMANTICS")) bounds.inner_clause = bounds.end;
         depth += token.is("(") ? 1 : token.is(")") ? -1 : 0;
         has_from = has_from || token.is_word("FROM");
         bounds.is_union = bounds.is_union || (depth == 0 && token.is_word("UNION"));
@@ -68,7 +68,8 @@ bool qualifies_by_stream(const Cursor& cursor, std::string_view stream) {
     const std::span<const Token> tokens = cursor.tokens();
     bool is_found = false;
     for (std::size_t i = 1; i + 2 < tokens.size(); ++i) {
-        if (tokens[i].is_word("SEMANTICS") && tokens[i + 1].kind == TokenKind::number) return false;
+        if (tokens[i].is_word("SEMANTICS") && tokens[i + 1].kind == TokenKind::number && !tokens[i + 2].is(")"))
+            return false;
         is_found = is_found || (is_qualified_name(cursor, {i, i + 3}) && !tokens[i - 1].is(".") &&
                                 same_word(token_value(tokens[i]), stream));
     }

@@ -11,10 +11,10 @@
 #include "sql/refresh.h"
 #include "sql/row_plan.h"
 #include "statement/other_shards.h"
+#include "statement/outdated_sql.h"
 #include "statement/reading/placement.h"
 #include "statement/reading/plain_views.h"
 #include "statement/refreshing/refresh_run.h"
-#include "syntax/semantics_clause.h"
 
 #include <algorithm>
 #include <utility>
@@ -63,9 +63,8 @@ Status refreshed_view_works(SqlCheck& check, const sql::CreateView& view) {
     TRY(check.works(apply::binding_of_refreshed(view)));
     const std::vector<sql::Printed> columns = sql::notes_in(view, sql::printed_result);
     const bool is_old = view.semantics < since::corrected_results;
-    const auto query =
-        sql::rewrite_query(is_old ? syntax::with_semantics(view.query.sql, semantics_of_old_query) : view.query.sql,
-                           [&check](std::string_view name) { return check.relations.find(name); });
+    const auto query = sql::rewrite_query(query_as_it_runs(view.query.sql, is_old),
+                                          [&check](std::string_view name) { return check.relations.find(name); });
     if (!query || query.value().column_types.size() != columns.size()) return {};
     for (std::size_t c = 0; c < columns.size(); ++c)
         TRY(check_result_type(view, c, columns[c].type, query.value().column_types[c]));
