@@ -372,7 +372,8 @@ def count_becomes(server: Any, relation: str, count: int) -> None:
 @pytest.mark.costly
 def test_a_source_stops_at_a_mask_that_would_hide_nothing() -> None:
     with LogicalPostgres() as database, Server(env=settings(None, db=database.url)) as server:
-        database.rows("""CREATE TABLE t (id int PRIMARY KEY, doc text); INSERT INTO t VALUES (1, '{"pin": "SECRET"}')""")
+        database.rows("CREATE TABLE t (id int PRIMARY KEY, doc text);"
+                      """INSERT INTO t VALUES (1, '{"pin": "SECRET"}')""")
         for name, create, mask in (("a", "TABLE a (id INTEGER PRIMARY KEY, doc TEXT)", "dco"),
                                    ("b", "TABLE b (id INTEGER PRIMARY KEY, doc TEXT)", "doc.pin"),
                                    ("c", "STREAM c (op TEXT)", "after.dco"),
