@@ -98,7 +98,22 @@ Status create_mirror(const Parts& parts, sql::CreateStream create, FoundTable& t
     return {};
 }
 
-// A masked table that no source fills may be meant for this one, under a name that lacks the PREFIX or that the
+// Whether a source fills `mirror` from something else than `table` of `source`.
+bool mirrors_another_table(const apply::ObjectMap& objects, ObjectId mirror, const Definition& source,
+                           const FoundTable& table) {
+    for (const Definition& owner : definitions_in(objects)) {
+        for (const SourceTable& filled : tables_of(objects, owner)) {
+            if (filled.relation_id != mirror.packed()) continue;
+            // The target of INTO may lack its schema.
+            const std::string& target = filled.current_target();
+            return owner.said.connection != source.said.connection ||
+                   (table.target != target && !table.target.ends_with('.' + target));
+        }
+    }
+    return false;
+}
+
+// A masked table that mirrors no other table may be meant for this one, under a name that lacks the PREFIX or that the
 // database's table has had. `planned`: the tables that the same statement has found.
 Status check_no_masked_table(const catalog::CatalogSnapshot& present, const Definition& source,
                              const sql::CreateStream& mirror, const FoundTable& table,
@@ -115,12 +130,11 @@ Status check_no_masked_table(const catalog::CatalogSnapshot& present, const Defi
         const ObjectId id = other.value->id;
         if (std::ranges::none_of(schema.columns, is_masked) ||
             std::ranges::count(planned, id.packed(), &FoundTable::relation_id) > 0 ||
-            fills_relation(*present.objects, source, id) ||
-            mirrors_of_others(*present.objects, source).contains(id.packed()))
+            mirrors_another_table(*present.objects, id, source, table))
             continue;
         return make_error(Errc::conflict, "the masked table ", other.name, " has columns of ", table.target,
                           ", but its mirror would be ", table.relation,
-                          ", without a MASK. To fill that table, use a source of its own with INTO ",
+                          ", without a MASK. To fill only that table, use a source of its own with INTO ",
                           sql::quoted_if_needed(other.name),
                           ". Or create the mirror yourself, with a MASK if it needs one: CREATE TABLE ",
                           sql::quoted_if_needed(table.relation), ' ', table.columns, " FOLLOW MIGRATIONS ON");
