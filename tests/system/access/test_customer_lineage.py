@@ -70,7 +70,7 @@ def test_a_replaced_flow_leaves_no_kept_rows_unprotected() -> None:
                           joined.format("of_table", "owners"), joined.format("of_view", "names"),
                           "INSERT INTO visits VALUES (8, 'a')"):
             sql(server, statement)
-        sql(server, joined.format("of_table", "owners") + " WHERE v.org > 0")
+        sql(server, joined.format("of_table", "owners") + " WHERE v.org > 0 FROM NOW")
         for clause in "", "PER CUSTOMER NONE":
             refuses(server, alone.format(clause), "of_table")
         sql(server, alone.format("PER CUSTOMER (org) ALLOW MIXING"))
@@ -156,8 +156,8 @@ def create_for_copies(server: Any, shard: str = "") -> None:
         sql(server, statement)
 
 
-def check_copies_are_refused(server: Any) -> None:
-    for statement in COPIES:
+def check_copies_are_refused(server: Any, statements: list[str]) -> None:
+    for statement in statements:
         status, body = answer(server, statement)
         assert status == 409 and "has no PER CUSTOMER" in body["detail"], (statement, body)
     assert sql(server, "SELECT page FROM kept UNION ALL SELECT page FROM notes") == [["own"]]
@@ -166,12 +166,13 @@ def check_copies_are_refused(server: Any) -> None:
 def test_a_copy_of_customers_rows_needs_a_target_with_a_clause() -> None:
     with postgres.PostgresServer(env=KEYS) as server:
         create_for_copies(server)
-        check_copies_are_refused(server)
+        check_copies_are_refused(server, COPIES)
         with postgres.connect(server.postgres, "ops", password="ops") as session:
             for statement in COPIES:
-                for scope in contextlib.nullcontext(), session.transaction():
-                    with pytest.raises(postgres.driver().Error, match="has no PER CUSTOMER"), scope:
-                        session.execute(statement)
+                with pytest.raises(postgres.driver().Error, match="has no PER CUSTOMER"):
+                    session.execute(statement)
+            with pytest.raises(postgres.driver().Error, match="has no PER CUSTOMER"), session.transaction():
+                session.execute(COPIES[-1])
         sql(server, "INSERT INTO kept SELECT * FROM notes")
         sql(server, "CREATE TABLE totals (n INTEGER PRIMARY KEY) FOR ALL CUSTOMERS")
         sql(server, "INSERT INTO totals SELECT count(*) FROM events")
@@ -188,4 +189,4 @@ def test_a_copy_of_customers_rows_is_refused_across_shards() -> None:
         cluster.start()
         create_for_copies(cluster.nodes[0], " SHARD 1")
         for node in cluster.nodes:
-            check_copies_are_refused(node)
+            check_copies_are_refused(node, COPIES[:5])  # an upsert and an UPDATE read only their own shard

@@ -105,6 +105,7 @@ def test_a_key_without_the_customers_column_needs_consent() -> None:
             sql(server, f"ALTER {kind} t SET PER CUSTOMER (org)")
             sql(server, f"ALTER {kind} t ADD COLUMN more INTEGER, RENAME COLUMN org TO owner")
             assert "lacks more" in refused(server, f"ALTER {kind} t SET PER CUSTOMER (more)")
+            sql(server, f"ALTER {kind} t SET PER CUSTOMER NONE")
             sql(server, f"DROP {kind} t")
         sql(server, "CREATE TABLE by_uuid (id UUID PRIMARY KEY, org INTEGER) PER CUSTOMER (org)")
         sql(server, "CREATE STREAM s (id TEXT, org INTEGER, DEDUP KEY (org, id) WITHIN 1h) PER CUSTOMER (org)")
@@ -189,12 +190,14 @@ def test_tokens_read_a_uuid_as_its_column_does() -> None:
 def test_a_query_for_a_customer_names_no_member_of_another() -> None:
     with Server(env=KEYS) as server:
         sql(server, "CREATE STREAM s (org INTEGER, payload JSON FROM '$') PER CUSTOMER (org)")
+        queries = ["SELECT merger_wit AS m FROM s", "SELECT count(*) AS n FROM s WHERE search('merger_wit:x')"]
+        for number, query in enumerate(queries):  # with events, the near miss would refuse the CREATE
+            sql(server, f"CREATE QUERY q{number} AS {query}")
         send(server, "s", [{"org": 7}, {"org": 8, "merger_with": "x"}])
-        for query in "SELECT merger_wit AS m FROM s", "SELECT count(*) AS n FROM s WHERE search('merger_wit:x')":
-            sql(server, "CREATE OR REPLACE QUERY q AS " + query)
+        for number, query in enumerate(queries):
             assert "merger_with" in json.dumps(answer(server, query)[1]), query
             assert "merger_with" not in json.dumps(answer(server, query, "?customer=7")[1]), query
-            assert b"merger_with" not in ask(server, "ops", "q", "weir.customer=7")[2], query
+            assert b"merger_with" not in ask(server, "ops", f"q{number}", "weir.customer=7")[2], query
 
 
 def test_compaction_by_a_key_that_customers_share_needs_consent() -> None:
