@@ -131,6 +131,7 @@ Translation Translator::finished(Translation out) {
     out.signals = std::move(signals_);
     out.notices = std::move(notices_);
     out.reads_streams = reads_streams_;
+    out.counts_local_days = counts_local_days_;
     for (const Relation* relation : read_) {
         out.relations.push_back(relation->name);
         out.has_local_times |= std::ranges::count(relation->columns, Type::timestamp, &Column::type) > 0;

@@ -105,6 +105,7 @@ struct Translation {
     bool reads_streams = false;            // or tables or views, apart from an INSERT's target
     std::vector<std::string> arguments{};  // the texts for ?1, ?2 ... in the SQL of a query, which are long arrays
     std::vector<std::string> relations{};  // the stored ones that it names
+    bool counts_local_days = false;        // it moves a time by days that can have 23 or 25 hours
     bool has_local_times = false;          // one of those, or the result, has a `timestamp` column
 };
 

@@ -229,6 +229,11 @@ Checked<> Session::run_own(Portal& portal, std::string& tag) {
                      .earlier = may_edit ? held_.find(change.table) : nullptr,
                      .reads_held = TRY(rows_of(portal.held))};
     Checked<Answer> ran = engine.run_own(job, command, own);
+    if (!ran && command.definition && command.definition->is_incremental() && portal.translation.counts_local_days &&
+        (ran.error().state == "0A000" || ran.error().state == "42601"))
+        append_all(ran.error().message, ". In the session's zone, ", zone,
+                   ", a day or month has no fixed length. If the query needs one, write it in hours, or first run SET "
+                   "TIME ZONE 'UTC'");
     // Only the table's shard knows whether SET DEFAULT can add IF ABSENT.
     if (!ran && tag == "ALTER TABLE" && ran.error().state != "40003" && own.text == engine.own_text(job, command)) {
         if (std::string plain = engine.own_text(job, command, false); plain != own.text) {

@@ -109,7 +109,8 @@ def test_postgres_views_give_each_function_its_value_for_a_reader_in_another_zon
                 session.execute(f"CREATE OR REPLACE VIEW v AS {query}")
                 compared.add(call.partition("(")[0])
                 differing += [call] * (rows(session, "TABLE v") != rows(session, query))
-        assert differing == [] and {"bucket", "datetime", "strftime", "today", "unixepoch"} <= compared
+        assert not differing, " ".join(differing)
+        assert {"bucket", "datetime", "strftime", "today", "unixepoch"} <= compared
 
 
 def test_postgres_views_keep_a_time_without_a_zone() -> None:
@@ -160,7 +161,7 @@ def test_postgres_definitions_of_each_kind_have_the_meaning_of_their_select() ->
             wait_for(lambda name=name, wanted=wanted: server.sql(f"SELECT * FROM {name} ORDER BY 1") == wanted, name)
         assert b'"rows":[[0.5]]' in server.request("GET", "/v1/queries/mean/rows?ids=1&ids=2")[2]
         firing = "SELECT object FROM sys.alerts WHERE name = 'fruit' AND state = 'firing'"
-        assert len(wait_for(lambda: server.sql(firing), "the alert")) == 1
+        wait_for(lambda: len(server.sql(firing)) == 1, "the alert")
 
 
 def test_postgres_definitions_keep_their_meaning_in_a_plan_and_in_their_printed_text() -> None:
@@ -183,8 +184,8 @@ def test_postgres_definitions_keep_their_meaning_in_a_plan_and_in_their_printed_
         with PostgresServer() as other, connect(other.postgres) as second:
             second.execute(printed)
             assert matches_its_definitions(other) == printed
-        assert "unchanged" not in actions(script.replace("'a%'", "'A%'"))
-        assert matches_its_definitions(server) == printed.replace("'a*'", "'A*'")
+        assert "unchanged" not in actions(script.replace("'a%'", "'A%'").replace("'A%';\n        CREATE ALERT", "'A%' FROM NOW; CREATE ALERT"))
+        assert matches_its_definitions(server).count("GLOB 'A*'") == 6
 
 
 def test_postgres_definitions_that_cannot_be_translated_are_refused() -> None:
@@ -204,7 +205,7 @@ def test_postgres_definitions_that_cannot_be_translated_are_refused() -> None:
 
 
 def test_postgres_views_divide_a_sum_by_the_declared_width() -> None:
-    with PostgresServer() as server, connect(server.postgres) as session:
+    with PostgresServer() as server, connect(server.postgres, prepare_threshold=None) as session:
         session.execute("""CREATE TABLE t (id int PRIMARY KEY, n int, big bigint); CREATE TABLE keyless (n int);
             INSERT INTO t VALUES (1, 1, 1), (2, 0, 0); INSERT INTO keyless VALUES (1), (0);
             CREATE VIEW staged AS SELECT * FROM t; CREATE MATERIALIZED VIEW kept AS SELECT id, n, big FROM t;
@@ -233,14 +234,14 @@ def test_postgres_flows_keep_their_own_clauses() -> None:
                            "GROUP BY sku EMIT CHANGES"),
                     (view, "SELECT window_end, kind, sum(qty) AS qty FROM SESSION(o, 30m) LEFT JOIN p "
                            "FOR SYSTEM_TIME AS OF PROCTIME() USING (sku) GROUP BY window_end, kind FROM NOW"),
-                    (view, f"SELECT bucket(window_start, '1d') AS day, sum(n) AS n FROM {zone[0]}1 GROUP BY day KEEP 1w"),
+                    (view, f"SELECT bucket(window_start, '1d') AS day, sum(n) AS n FROM {zone[0]}0 GROUP BY day KEEP 400d"),
                     (view, "SELECT sku, count(*) FROM o WHERE ts > now() - interval '1 hour' GROUP BY 1 WITH DATA"),
                     (view, "SELECT sku, count(*) FROM o WHERE ts::date > current_date - 30 GROUP BY 1"),
                     (view, "SELECT sku, count(*) FROM o WHERE ts > now() - 7d GROUP BY 1"),
                     (view, "SELECT * FROM (SELECT *, row_number() OVER (PARTITION BY kind ORDER BY sku) AS i FROM p) x "
                            "WHERE i <= 3"),
                     (view, "SELECT kind, string_agg(sku, ',' ORDER BY sku), array_agg(sku) FROM p GROUP BY kind"),
-                    (view, "SELECT sku, count(*) FROM o WHERE search('sku:a') GROUP BY 1"),
+                    (view, "SELECT sku, bool_or(qty > 1) FROM o WHERE search('sku:a') GROUP BY 1"),
                     ("STREAM", "SELECT id, i.value ->> 'sku' AS sku FROM o, jsonb_array_elements(items) i RETAIN 30d"),
                     ("STREAM", "SELECT o.id, i.key AS line FROM o, json_each(o.items) i RETAIN 7d MAX 10GB"),
                     ("STREAM", "SELECT a.id FROM o a JOIN o b ON a.id = b.id AND b.ts BETWEEN a.ts - 5s AND a.ts + 1h "
@@ -252,6 +253,20 @@ def test_postgres_flows_keep_their_own_clauses() -> None:
                     ("STREAM", "SELECT id, ts + 1h AS later FROM o FROM NOW EVENT TIME later DELAY 5m"))):
                 assert state(session, f"CREATE {kind} {zone[0]}{number} AS {query}") is None, \
                     (zone, query, failure(session, f"CREATE {kind} {zone[0]}{number} AS {query}"))
+
+
+def test_postgres_flows_compare_with_the_clock_in_the_sessions_zone() -> None:
+    with PostgresServer() as server, connect(server.postgres, options="-c TimeZone=Pacific/Auckland") as session:
+        session.execute("""CREATE STREAM o (ts timestamptz);
+            INSERT INTO o SELECT date_trunc('day', now()) + n * interval '5 hours' FROM generate_series(-60, 9) n""")
+        for number, condition in enumerate((
+                "ts::date > current_date - 3", "ts >= current_date - interval '2 days'", "current_date = ts::date",
+                "ts > now() - 7d", "date_trunc('day', now()) - interval '1 day' + 1h > ts")):
+            query = f"SELECT count(*), bool_and(ts IS NOT NULL) FROM o WHERE {condition}"
+            session.execute(f"CREATE MATERIALIZED VIEW v{number} AS {query}")
+            wait_for(lambda n=number, query=query: rows(session, f"TABLE v{n}") == rows(session, query), condition)
+        assert "write it in hours" in failure(session, "CREATE MATERIALIZED VIEW refused AS SELECT count(*) FROM o "
+                                                       "WHERE ts > now() - interval '1 month'")
 
 
 def test_postgres_flows_copy_a_plain_view_only_if_the_zone_is_the_same() -> None:

@@ -94,8 +94,8 @@ Value Translator::moved(const Value& time, Op op, const Value& interval) {
     const std::string_view mark = op == Op::add ? " + " : " - ";
     std::string calendar = concat(mark, interval.sql), clock;
     const std::optional<record::Interval> known = constant_interval(interval);
-    // Without a zone, days are lengths. The planners of flows know them best as they are written.
-    if (is_flow() && local("").empty() && !has_months(interval))
+    // At a fixed offset, days are lengths. The planners of flows know them best as they are written.
+    if (is_flow() && !changes_clocks() && !has_months(interval))
         return made(concat("(", time.sql, calendar, ")"), time.type);
     if (interval.type == Type::span) {
         calendar = fill("$1$2 * INTERVAL '1 month'$1$3 / 86400000 * INTERVAL '1 day'",
@@ -115,8 +115,44 @@ Value Translator::moved(const Value& time, Op op, const Value& interval) {
     }
     if (time.type == Type::timestamp || !counts_days(interval))
         return made(concat("(", time.sql, calendar, clock, ")"), time.type);
+    counts_local_days_ = changes_clocks();
     const std::string day = utc(concat("(", local(time.sql), calendar, ")"));
     return made(clock.empty() ? day : concat("(", day, clock, ")"), Type::timestamptz);
+}
+
+// A flow can move its clock only by fixed lengths. So in a zone whose days differ in length, `ts > now() - 7d` becomes
+// `ts + 7d > now()`, and current_date becomes the start of the day.
+std::optional<Value> Translator::compared_with_clock(const Expr& expr, Scope& scope) {
+    if (!is_flow() || expr.kind != syntax::Kind::binary || sign_of(expr.op).empty() || expr.op == Op::is ||
+        !changes_clocks())
+        return std::nullopt;
+    const std::size_t side = contains(*expr.args[0], reads_clock) ? 0 : 1;
+    const Expr* clock = &expr.args[side]->bare();
+    if (!contains(*clock, reads_clock) || contains(*expr.args[1 - side], reads_clock)) return std::nullopt;
+    std::vector<std::pair<Op, Value>> steps_back;
+    for (; (clock->is(Op::add) || clock->is(Op::subtract)) && !contains(*clock->args[1], reads_clock);
+         clock = &clock->args[0]->bare()) {
+        Value length = expression(*clock->args[1], scope);
+        if (is_integer(length.type) && length.constant)
+            length = literal(*length.constant + " days", Type::interval, length.token);
+        if (length.type != Type::interval || !length.constant) return std::nullopt;
+        steps_back.emplace_back(clock->is(Op::add) ? Op::subtract : Op::add, std::move(length));
+    }
+    const bool is_today = clock->kind == syntax::Kind::clock && clock->text == "current_date";
+    Values both = {
+        expression(*expr.args[1 - side], scope),
+        is_today ? made(fill("date_trunc('day', now(), $1)", {text_value(session_.time_zone).sql}), Type::timestamptz)
+                 : expression(*clock, scope)};
+    const auto has_days = [](const auto& step) { return counts_days(step.second); };
+    const auto moves_by_months = [](const auto& step) { return has_months(step.second); };
+    if (!is_moment(both[0].type) || both[1].type != Type::timestamptz ||
+        (!is_today && std::ranges::none_of(steps_back, has_days)) || std::ranges::any_of(steps_back, moves_by_months))
+        return std::nullopt;
+    both[0] = convert(both[0], Type::timestamptz);
+    for (const auto& [op, length] : steps_back)
+        both[0] = moved(both[0], op, length);
+    if (side == 0) std::swap(both[0], both[1]);
+    return truth(joined(both, sign_of(expr.op)));
 }
 
 // The binder moves a date, and adds days, on the reader's clock. It adds other lengths as durations, which ignore a

@@ -367,7 +367,7 @@ std::string Translator::printed_call(std::string_view form, const Expr& expr, co
             if (expr.over != nullptr) out += " OVER " + window(*expr.over, scope);
         } else if (which == '0') {
             out += (expr.is_distinct ? "DISTINCT " : expr.has_star ? "*" : "") + joined(args);
-            out += !expr.is_within_group                                ? sorts(expr.order_by, scope)
+            out += !expr.is_within_group ? sorts(expr.order_by, scope, nullptr, !has_word("first last", expr.text))
                    : expr.order_by[0].is_descending && args.size() == 2 ? ", 1"
                                                                         : "";
         } else {
@@ -387,6 +387,10 @@ std::optional<Value> Translator::listed_call(const Expr& expr, Values& args, Sco
         if (draws_.empty()) draws_ = sql::draw_numbers(tree_);
         const std::size_t draw = draws_.try_emplace(expr.token, expr.token).first->second;  // FROM has no such node
         return made(concat("ifnull(weir_random(), ", draw, ")"), Type::float8);
+    }
+    if (is_flow() && has_word("bool_and bool_or every", expr.text) && args.size() == 1) {  // views lack these
+        args[0] = coerce(args[0], Type::boolean);
+        return made(printed_call(expr.text == "bool_or" ? "max($0)$>" : "min($0)$>", expr, args, scope), Type::boolean);
     }
     for (const Call& known : calls) {
         const auto wanted = has_word(known.names, expr.text) ? argument_types(known.takes, args) : std::nullopt;
@@ -423,7 +427,7 @@ std::optional<Value> Translator::own_call(const Expr& expr, Values& args, Scope&
         return made("(" + joined(args, " % ") + ")", unify(args));
     const Type gives = result_type(*function, args, common);
     if (view_ && expr.text == "today") return made("CAST(weir_local(now(), 'UTC') AS DATE)", gives);
-    if (function->kind == types::Kind::scalar && alike.empty()) keep_zone_of_query(expr, args, gives);
+    if (alike.empty()) keep_zone_of_query(expr, args, gives);
     Value value = made(printed_call("", expr, args, scope), gives);
     if (function->gives.type == types::Type::any && function->gives.rule == types::Rule::fixed)
         value = from_json(value.sql, Type::text);

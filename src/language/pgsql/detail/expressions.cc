@@ -154,6 +154,7 @@ Value Translator::search_call(const Expr& expr, Scope& scope) {
 
 Value Translator::of_kind(const Expr& expr, Scope& scope) {
     if (std::optional<Value> test = row_test(expr, scope)) return std::move(*test);
+    if (std::optional<Value> test = compared_with_clock(expr, scope)) return std::move(*test);
     if (expr.is_call("search") && !expr.args.empty()) return search_call(expr, scope);
     switch (expr.kind) {
         case Kind::null:

@@ -370,10 +370,11 @@ std::string Translator::key(const Expr& whole, const Selected& of, Scope& scope,
     return value.sql.find_first_not_of("(-0123456789)") == std::string::npos ? "NULL" : value.sql;
 }
 
-std::string Translator::sorts(const std::vector<syntax::Sort>& sorts, Scope& scope, const Selected* of) {
+std::string Translator::sorts(const std::vector<syntax::Sort>& sorts, Scope& scope, const Selected* of,
+                              bool places_nulls) {
     std::string list;
     // A derived stream is sorted only by event times, which are never NULL.
-    const bool may_be_null = !stored_ || stored_->definition.kind != Definition::Kind::stream;
+    const bool may_be_null = places_nulls && (!stored_ || stored_->definition.kind != Definition::Kind::stream);
     for (const syntax::Sort& sort : sorts) {
         append_to_list(list, of != nullptr ? key(*sort.value, *of, scope, false) : expression(*sort.value, scope).sql);
         if (sort.is_descending) list += " DESC";

@@ -217,7 +217,8 @@ class Translator {
     Selected rows(const syntax::Select& select, Scope& scope);
     void items(const syntax::Select& select, Scope& scope, Selected& out);
     std::string key(const Expr& expr, const Selected& of, Scope& scope, bool is_group);
-    std::string sorts(const std::vector<syntax::Sort>& sorts, Scope& scope, const Selected* of = nullptr);
+    std::string sorts(const std::vector<syntax::Sort>& sorts, Scope& scope, const Selected* of = nullptr,
+                      bool places_nulls = true);
     std::string window(const syntax::Window& window, Scope& scope);
     void settle(Selected& selected);  // what has no type yet is text
     Selected wrapped(Selected inner);
@@ -296,6 +297,8 @@ class Translator {
     Value time_of_day_arithmetic(const Expr& expr, Value left, Value right);
     Value time_arithmetic(const Expr& expr, Value left, Value right);
     Value moved(const Value& time, syntax::Op op, const Value& interval);
+    bool changes_clocks() const { return local("").starts_with("weir_local("); }  // the session's zone may
+    std::optional<Value> compared_with_clock(const Expr& expr, Scope& scope);     // nothing: it needs no other form
     Value moved_in_view(const Expr& expr, const Value& time, const Value& interval);
     Value with_places(Value value, std::size_t places);  // a time or an interval, rounded to so many of the second
     static Value span_field(const Value& span, const std::string& field);
@@ -361,7 +364,7 @@ class Translator {
     std::vector<std::string> results_in_utc_;   // names of the results of subqueries that have Value::is_column_in_utc
     std::vector<Signal> signals_;
     std::vector<std::string> notices_;
-    bool reads_streams_ = false;
+    bool reads_streams_ = false, counts_local_days_ = false;
     std::vector<std::string> arguments_;  // see Translation
     std::string kept_name_;               // of the relation that is printed without an alias
     std::vector<const Relation*> read_;

@@ -69,7 +69,7 @@ Status parse_time_digits(Cursor& cursor, record::Column& column) {
     if (column.type != record::ColumnType::timestamp || !cursor.accept({"WITH", "TIME", "ZONE"}))
         cursor.accept({"WITHOUT", "TIME", "ZONE"});
     if (column.loses_digits() && cursor.accept({"EXACT"})) column.make_exact();
-    column.is_local = column.type == record::ColumnType::timestamp && cursor.accept({"LOCAL"});
+    column.is_local = column.written_type() == record::ColumnType::timestamp && cursor.accept({"LOCAL"});
     return {};
 }
 
