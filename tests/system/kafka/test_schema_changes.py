@@ -130,8 +130,8 @@ def test_schema_changes_a_producer_without_an_optional_field_fails_no_reader():
             has(server, source, 1, "dropped $.note")
             stale_error(server, f"SELECT * FROM {source}", require_current=True)
         register(server, "t-value", record(seen("time-micros")))
-        both = "(SELECT count(payload ->> 'note') + count(payload ->> 'seen') FROM t)"
-        has(server, both, 3, "from timestamp to time-micros")
+        has(server, "(SELECT count(payload ->> 'seen') FROM t)", 2, "from timestamp to time-micros")
+        stale_error(server, "SELECT count(seen) FROM t", require_current=True)
 
 
 def test_schema_changes_a_time_of_day_is_no_timestamp():
