@@ -186,8 +186,8 @@ def test_postgres_copy_and_returning_work_on_a_follower_and_in_another_shard() -
         with connect(port_in(follower.output()), options="-c TimeZone=Asia/Tokyo") as session:
             for shard, name in enumerate(("here", "there")):
                 session.execute(f"CREATE STREAM {name} (n INTEGER CHECK (n > 0), at TIMESTAMP) SHARD {shard}")
-                assert copy(session, f"COPY {name} FROM STDIN CSV", "1,2026-01-01 09:00\n0,\n") == 1
-                assert str(copy(session, f"COPY {name} FROM STDIN CSV", "0,\n")).startswith("23514")
+                assert copy(session, f"COPY {name} FROM STDIN CSV", "1,2026-01-01 09:00\n") == 1
+                assert str(copy(session, f"COPY {name} FROM STDIN CSV", "3,\n0,\n")).startswith("23514 row 2")
                 assert session.execute(f"INSERT INTO {name} (n) VALUES ('2') RETURNING *").fetchall() == [(2, None)]
                 assert follower.sql(f"SELECT * FROM {name} ORDER BY n") == [[1, "2026-01-01T00:00:00.000Z"], [2, None]]
             assert session.execute("SELECT count(*) FROM pg_stat_activity, there").fetchall() == [(2,)]
