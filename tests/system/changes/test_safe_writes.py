@@ -223,3 +223,13 @@ def test_safe_writes_a_row_that_does_not_fit_fails_its_batch_of_an_insert():
             assert server.sql(f"INSERT INTO {target} SELECT * FROM a WHERE n > 0") == [[3]]
         said = refusal(server, "INSERT INTO s SELECT 10002 - value FROM generate_series(1, 10002)", 409)
         assert "10000 were stored and stay: row 10002 does not fit s" in said
+
+
+def test_safe_writes_a_dropped_column_of_a_table_without_a_key_does_not_come_back():
+    with PostgresServer() as server, connect(server.postgres) as session:
+        for statement in ("CREATE TABLE t (id int, a int, b int)", "INSERT INTO t VALUES (1, 1, 1)",
+                          "ALTER TABLE t DROP COLUMN a", "ALTER TABLE t ADD COLUMN a int",
+                          "ALTER TABLE t DROP COLUMN b, ADD COLUMN b int DEFAULT 7", "INSERT INTO t VALUES (2, 2, 2)"):
+            session.execute(statement)
+        assert session.execute("SELECT * FROM t ORDER BY id").fetchall() == [(1, None, 7), (2, 2, 2)]
+        doctor(server)

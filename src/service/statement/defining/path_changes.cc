@@ -7,6 +7,7 @@
 #include "definitions/tables.h"
 #include "record/now_default.h"
 #include "sql/column_paths.h"
+#include "sql/topic.h"
 
 #include <algorithm>
 #include <cstddef>
@@ -237,6 +238,12 @@ class NewNames {
 
     void settle_new_column(sql::AlterStream::NewColumn& added) {
         const record::ColumnPath path = sql::member_path(added.column.name);
+        // As in PostgreSQL, the values of a table's dropped column do not come back with a new column of its name.
+        if (sql::is_keyless_table(renamed_) && renamed_.last_number > renamed_.columns.size() &&
+            run_.context.catalog.snapshot()->format >= since::earlier_paths) {
+            const Result<bool> is_stored = StoredPaths(run_, stream_).has_value(path);
+            if (!is_stored || is_stored.value()) added.from_now = true;
+        }
         for (const record::Column& other : renamed_.columns) {
             if (!other.has_path(path.steps)) continue;
             if (std::ranges::count(later_paths(other), path) == 0)
