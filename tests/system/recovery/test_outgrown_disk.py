@@ -2,6 +2,7 @@
 import contextlib
 import json
 import pathlib
+import tempfile
 from collections.abc import Iterator
 from typing import Any
 
@@ -119,3 +120,37 @@ def test_outgrown_disk_stops_the_view_on_three_nodes_that_all_restart() -> None:
             check_goes_on(node)
         leader.sql("DROP VIEW v")
         assert cluster.same_rows("SELECT count(*) FROM sys.views") == [[0]]
+
+
+@pytest.mark.slow
+def test_outgrown_disk_of_one_follower_stops_no_view_and_is_ended_by_a_drop() -> None:
+    with contextlib.ExitStack() as stack:
+        roomy = [stack.enter_context(tempfile.TemporaryDirectory(prefix="weir-test-")) for _ in range(2)]
+        cluster = stack.enter_context(Cluster(disks=[*roomy, stack.enter_context(small_disk(DISK))]))
+        cluster.start()
+        leader, _, small = cluster.nodes
+        cluster.make_leader(leader)
+        leader.sql(STREAM)
+        leader.sql(HOPPING.replace("5m", "20m"))
+        wait_live(leader, "v")
+        send_visits(leader)
+        wait_until_flow_waits(small)
+        small.kill()
+        small.start()
+        wait_for(lambda: leader.sql("SELECT count(*) FROM v") == [[72 * EVENTS]], "all rows on the leader")
+        leader.sql("DROP VIEW v")
+        check_goes_on(small)
+
+
+@pytest.mark.costly
+def test_outgrown_disk_stops_a_join_in_the_entry_that_creates_it() -> None:
+    with node_with("CREATE TABLE t (k INTEGER PRIMARY KEY, same INTEGER, a TEXT)") as server:
+        send_visits(server)
+        assert server.post("t", "\n".join(json.dumps({"k": k, "same": 1, "a": "x" * 900}) for k in range(500)))[0] == 200
+        server.sql_answer("CREATE MATERIALIZED VIEW v AS SELECT l.k, r.k AS other, l.a || r.a AS a FROM t l "
+                          "JOIN t r ON l.same = r.same")
+        wait_for(lambda: has_stopped(server, "v"), "a stopped view")
+        server.kill()
+        server.start()
+        server.sql("DROP VIEW v")
+        check_goes_on(server)
