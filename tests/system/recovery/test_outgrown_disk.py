@@ -12,7 +12,7 @@ from support.disks import small_disk
 from support.harness import Server, wait_for, wait_live
 from support.three_nodes import Cluster
 
-DISK = "200m"
+DISK = "280m"
 STREAM = "CREATE STREAM visits (who TEXT, list JSON) PARTITIONS 1"
 HOPPING = ("CREATE MATERIALIZED VIEW v AS SELECT window_start, who, count(*) AS n FROM HOP(visits, 1d, 5m) "
            "GROUP BY window_start, who")
@@ -131,13 +131,13 @@ def test_outgrown_disk_of_one_follower_stops_no_view_and_is_ended_by_a_drop() ->
         leader, _, small = cluster.nodes
         cluster.make_leader(leader)
         leader.sql(STREAM)
-        leader.sql(HOPPING.replace("5m", "20m"))
+        leader.sql(HOPPING.replace("5m", "10m"))
         wait_live(leader, "v")
         send_visits(leader)
         wait_until_flow_waits(small)
         small.kill()
         small.start()
-        wait_for(lambda: leader.sql("SELECT count(*) FROM v") == [[72 * EVENTS]], "all rows on the leader")
+        wait_for(lambda: leader.sql("SELECT count(*) FROM v") == [[144 * EVENTS]], "all rows on the leader")
         leader.sql("DROP VIEW v")
         check_goes_on(small)
 

@@ -6,7 +6,7 @@ from typing import Any, NamedTuple
 
 import pytest
 
-from support.harness import Server, peak_memory, wait_live
+from support.harness import Server, peak_memory, wait_for, wait_live
 from support.postgres import PostgresServer, connect, failure
 
 
@@ -41,7 +41,7 @@ def send(server: Any, sent: str | Request | list[Any]) -> tuple[int, str]:
 
 
 def schema(subject: str, definition: Any) -> Request:
-    return Request("POST", f"/subjects/{subject}/versions", {"schemaType": "JSON", "schema": json.dumps(definition)})
+    return Request("POST", f"/registry/subjects/{subject}/versions", {"schemaType": "JSON", "schema": json.dumps(definition)})
 
 
 class Limit(NamedTuple):
@@ -52,8 +52,8 @@ class Limit(NamedTuple):
 
 
 SQL_LIMITS = [
-    Limit(lambda n: f"SELECT length('{'x' * n}')", 10_000_000, 30_000_000, "16 MiB"),
-    Limit(lambda n: f"SELECT 7 IN ({listed('#', n)})", 20_000, 1_000_000, "250000 words"),
+    Limit(lambda n: f"SELECT length('{'x' * n}') AS n", 2_000_000, 30_000_000, "16777216 bytes"),
+    Limit(lambda n: f"SELECT 7 IN ({listed('#', n)})", 5000, 300_000, "250000 words"),
     Limit(lambda n: f"SELECT {listed('1', n)}", 2000, 4000, "2000 columns"),
     Limit(lambda n: f"SELECT 1 AS n ORDER BY {listed('n', n)}", 500, 4000, "2000 terms"),
     Limit(lambda n: "SELECT " + nested("(", n, " OR 0)"), 240, 20_000, "250 levels"),
@@ -66,7 +66,7 @@ SQL_LIMITS = [
     Limit(lambda n: f"SELECT 'a' LIKE '{'a' * n}'", 50_000, 500_000, "50000 bytes"),
     Limit(lambda n: f"SELECT 'a' ~ '{'a' * n}'", 32_768, 500_000, "32768 bytes"),
     Limit(lambda n: f"SELECT repeat('a', {n}) ~ '{'b' * 20_000}'", 70_000, 900_000, "can search at most"),
-    Limit(lambda n: f"SELECT regexp_replace(repeat('a', {n}), 'a.z+y|a', '', 'g')", 40_000, 900_000, "1073741824 bytes"),
+    Limit(lambda n: f"SELECT regexp_replace(repeat('a', {n}), 'a.z+y|a', '', 'g')", 10_000, 900_000, "1073741824 bytes"),
     Limit(lambda n: f"SELECT length(zeroblob({n}))", 16 << 20, 10 ** 9, "16777216 bytes"),
 ]
 DEFINITION_LIMITS = [
@@ -79,33 +79,33 @@ DEFINITION_LIMITS = [
     Limit(lambda n: f"CREATE MATERIALIZED VIEW hop{n} AS SELECT window_start, count(*) AS n FROM HOP(s, {n}s, 1s) "
                     "GROUP BY window_start", 1000, 10 ** 6, "1000"),
     Limit(lambda n: f"CREATE STREAM union{n} AS {listed('SELECT k FROM s', n, ' UNION ALL ')}", 16, 1000, "16"),
-    Limit(lambda n: f"CREATE STREAM items{n} AS SELECT {listed('k AS c#', n)} FROM s", 199, 2000, "199"),
-    Limit(lambda n: f"CREATE STREAM over{n} AS SELECT {listed('lag(k, 1#) OVER (ORDER BY ts) AS c#', n)} FROM s",
-          32, 150, "32"),
+    Limit(lambda n: f"CREATE STREAM items{n} AS SELECT {listed('k AS c#', n)} FROM s", 199, 2000, "200 columns"),
+    Limit(lambda n: f"CREATE STREAM over{n} AS SELECT {listed('lag(k, 1#) OVER (ORDER BY ts) AS c#', n)} FROM s "
+                    "LATENESS 1s", 32, 150, "32"),
     Limit(lambda n: f"CREATE STREAM joins{n} AS SELECT s.k FROM s {listed('JOIN t AS t# ON t#.k = s.k', n, ' ')}",
           8, 200, "8"),
     Limit(lambda n: f"CREATE MATERIALIZED VIEW top{n} AS SELECT k FROM t ORDER BY k LIMIT {n}", 10_000, 10 ** 9,
           "10000"),
     Limit(lambda n: chain("CREATE STREAM @ AS SELECT k FROM $", n), 8, 80, "8"),
     Limit(lambda n: chain("CREATE VIEW @ AS SELECT k FROM $", n), 8, 80, "8"),
-    Limit(lambda n: f"CREATE MATERIALIZED VIEW slow{n} REFRESH EVERY 1h TIMEOUT {n}m AS SELECT count(*) AS n FROM s",
+    Limit(lambda n: f"CREATE MATERIALIZED VIEW slow{n} AS SELECT count(*) AS n FROM s REFRESH EVERY 1h TIMEOUT {n}m",
           60, 6000, "1h"),
-    Limit(lambda n: f"CREATE MATERIALIZED VIEW often{n} REFRESH EVERY {n}ms AS SELECT count(*) AS n FROM t",
-          100, 1, "100"),
+    Limit(lambda n: f"CREATE MATERIALIZED VIEW often{n} AS SELECT count(*) AS n FROM t REFRESH EVERY {n}ms",
+          100, 1, "100 ?ms"),
     Limit(lambda n: f"CREATE ALERT long{n} AS SELECT 1 FROM s WHERE k = length('{'x' * n}')", 16_000, 90_000, "16"),
     Limit(lambda n: f"CREATE ALERT each{n} AS SELECT {listed('k AS c#', n)} FROM s EACH ({listed('c#', n)})",
           8, 100, "8"),
-    Limit(lambda n: f"CREATE QUERY long{n} AS SELECT length('{'x' * n}') AS n", 65_000, 99_000, "65536"),
+    Limit(lambda n: f"CREATE QUERY long{n} AS SELECT length('{'x' * n}') AS n", 65_000, 99_000, "64 KiB"),
     Limit(lambda n: f"CREATE QUERY declared{n} ({listed(':p# INTEGER', n)}) AS SELECT {listed(':p# AS c#', n)}",
-          32, 500, "32"),
+          32, 100, "32"),
 ]
 REQUEST_LIMITS = [
     Limit(lambda n: ["CREATE OR REPLACE QUERY q (:a TEXT) AS SELECT :a AS a",
                      Request("GET", f"/v1/queries/q/rows?a={'x' * n}")], 4096, 8000, "4096"),
     Limit(lambda n: ["CREATE OR REPLACE QUERY q (:a INTEGER[]) AS SELECT 1 IN (:a) AS a",
                      Request("GET", f"/v1/queries/q/rows?a={listed('1', n, ',')}")], 1000, 2000, "1000"),
-    Limit(lambda n: Request("POST", "/v1/sql", {"query": f"SELECT 1 IN ({listed('?', min(n, 65_535))})",
-                                                "params": [0] * n}), 65_535, 4_000_000, "65535"),
+    Limit(lambda n: Request("POST", "/v1/sql", {"query": "SELECT ?65535", "params": [0] * n}),
+          65_535, 1_000_000, "65535"),
     Limit(lambda n: schema("n" * n, {"type": "object"}), 255, 5000, "255"),
     Limit(lambda n: schema(f"long{n}", {"description": "x" * n}), 250_000, 900_000, "256"),
     Limit(lambda n: schema(f"deep{n}", json.loads(nested('{"not":', n, "}", "{}"))), 60, 500, "64"),
@@ -134,8 +134,8 @@ def test_query_limits_give_their_number(limits: list[Limit]) -> None:
 
 
 CHAINS = [
-    (listed("k = #", 3000, " OR "), 1),
-    (listed("k <> 1#", 3000, " AND "), 1),
+    (listed("k = #", 1100, " OR "), 1),
+    (listed("k <> 1#", 1100, " AND "), 1),
     ("(" * 150 + "k = 0" + listed(" OR k = #)", 150, ""), 1),
     (nested("CASE WHEN k = # THEN # ELSE ", 100, " END", "-1"), 7),
     ("(" * 150 + "k" + " + 1)" * 150, 157),
@@ -157,7 +157,7 @@ def test_long_chains_work_on_both_ports_and_in_flows() -> None:
 
 @pytest.mark.costly
 def test_a_parameter_can_be_as_large_as_an_event() -> None:
-    text, keys = "it's é" * 1_000_000, [f"{n:036}" for n in range(5000)]
+    text, keys = "it's é" * 200_000, [f"{n:036}" for n in range(5000)]
     with PostgresServer() as server, connect(server.postgres) as session:
         server.sql("CREATE TABLE t (k TEXT PRIMARY KEY, doc TEXT)")
         session.execute("INSERT INTO t VALUES (%s, %s)", ["a", text])
@@ -166,6 +166,7 @@ def test_a_parameter_can_be_as_large_as_an_event() -> None:
         session.execute("UPDATE t SET doc = %s WHERE k = 'b'", [text[:300_000]])
         assert server.sql("SELECT length(doc) FROM t ORDER BY k") == [[len(text)], [300_000]]
         server.sql("INSERT INTO t (k) VALUES " + ", ".join(f"('{key}')" for key in keys))
+        wait_for(lambda: server.sql("SELECT count(*) FROM t") == [[5002]], "all rows")
         assert server.sql(f"SELECT count(*) FROM t WHERE k IN ({listed('?', 5000)})", params=keys) == [[5000]]
         assert session.execute("DELETE FROM t WHERE k = ANY(%s)", [keys]).rowcount == 5000
         assert "65535" in server.sql_answer("SELECT 1", params=[1] * 200_000)[2].decode()

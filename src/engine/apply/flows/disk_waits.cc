@@ -49,9 +49,25 @@ Status Applier::Flows::grow(View& view, std::uint64_t bytes) {
     return wait_for_room(view, bytes);
 }
 
+// What the open transaction has added to view.db since the first call in it. SQLite's log has most of that, and the
+// file none. growth_bytes() learns of it only with the commit.
+Result<std::uint64_t> Applier::Flows::uncommitted_bytes() {
+    const auto size =
+        TRY(self_.database_->prepare("SELECT page_count * page_size FROM pragma_page_count, pragma_page_size"));
+    const auto bytes = static_cast<std::uint64_t>(TRY(size->step()) ? size->column(0).integer : 0);
+    const std::uint64_t commit = self_.counters_.row_commits + 1;
+    if (std::exchange(measured_commit_, commit) != commit) committed_bytes_ = bytes;
+    return bytes - std::min(bytes, committed_bytes_);
+}
+
 Status Applier::Flows::wait_for_room(View& view, std::uint64_t next_bytes) {
     DiskSpace& space = *self_.disk_space_;
     const std::uint64_t min_bytes = self_.options_.disk_min_bytes;
+    const std::uint64_t row_bytes = TRY(uncommitted_bytes());
+    const std::uint64_t cached_bytes = static_cast<std::uint64_t>(self_.options_.database.cache_kib) * limits::kib;
+    // Beyond apply's own minimum, this has a margin for the flow's next step.
+    const std::uint64_t spare_bytes = min_bytes + std::clamp(2 * view.growth.bytes, min_bytes / 2, min_bytes) +
+                                      row_bytes + std::min(row_bytes, cached_bytes) + self_.held_bytes_ + next_bytes;
     const std::int64_t began_us = self_.clock_.monotonic_us();
     std::int64_t stop_at_us = began_us + stop_after_us;
     bool is_storing = self_.checkpoints_.is_running();
@@ -60,8 +76,7 @@ Status Applier::Flows::wait_for_room(View& view, std::uint64_t next_bytes) {
     for (bool is_first = true;; is_first = false) {
         const Unwritten unwritten = self_.unwritten();
         (void)space.look(unwritten);
-        const std::uint64_t wanted_bytes =
-            min_bytes + min_bytes / 2 + space.owed_bytes(unwritten) + self_.held_bytes_ + next_bytes;
+        const std::uint64_t wanted_bytes = spare_bytes + space.owed_bytes(unwritten);
         if (space.free_bytes() >= wanted_bytes) return {};
         // A flow waits before it leaves so little, so another program has taken it. That is no reason to stop a flow.
         const bool is_filled_by_others = space.free_bytes() < min_bytes / 2;

@@ -357,6 +357,7 @@ class Applier::Flows {
     Status count_fed(std::uint64_t bytes);
     // The flow has made this much more state, rows or events. It may wait here, and be skipped afterwards.
     Status grow(View& view, std::uint64_t bytes);
+    Result<std::uint64_t> uncommitted_bytes();
     Status wait_for_room(View& view, std::uint64_t next_bytes);
     bool is_ended_by(const View& view, std::span<const QueuedEnd> ends) const;
     static std::vector<View*> with_flows_behind(View& view);
@@ -379,6 +380,7 @@ class Applier::Flows {
     std::size_t builds_ = 0;               // their number
     std::uint64_t growth_turn_ = 0;        // counts the calls of begin_growth()
     std::uint64_t turn_event_bytes_ = 0;
+    std::uint64_t measured_commit_ = 0, committed_bytes_ = 0;  // see uncommitted_bytes()
     LogIndex skips_through_;                // the entry that ends the last of the skipped flows; 0: there are none
     std::set<ObjectId> stopped_in_replay_;  // by StopFlow
     bool build_is_behind_ = false;

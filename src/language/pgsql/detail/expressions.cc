@@ -102,9 +102,10 @@ std::vector<Field> fields_of_table(const Scope& scope, const std::string& table)
 }
 
 Value Translator::expression(const Expr& expr, Scope& scope) {
-    ++depth_;
+    const std::size_t level = expr.kind == Kind::parentheses ? 0 : 1;  // the parser limits those
+    depth_ += level;
     Value value = is_within_limits(expr.token, 0) ? of_kind(expr, scope) : Value();
-    --depth_;
+    depth_ -= level;
     value.token = expr.bare().span.first;
     return is_within_limits(expr.token, value.sql.size()) ? value : Value();
 }
