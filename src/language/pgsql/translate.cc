@@ -6,6 +6,7 @@
 #include "base/reason.h"
 #include "pgsql/detail/translator.h"
 #include "pgsql/reasons.h"
+#include "record/now_default.h"
 #include "syntax/parser.h"
 #include "syntax/stale_clause.h"
 
@@ -198,10 +199,11 @@ const Relation* Translator::find_relation(std::string_view name) {
 }  // namespace detail
 
 void add_column(std::vector<Relation>& relations, std::string_view table, std::string_view kind,
-                std::string_view column, std::string_view type, bool is_uuid) {
+                std::string_view column, std::string_view type, bool is_uuid, std::string_view default_value) {
     if (relations.empty() || relations.back().name != table)
         relations.push_back({std::string(table), {}, kind == "stream", kind == "table"});
-    relations.back().columns.push_back({std::string(column), type_of_column(type), modifier_of_column(type), is_uuid});
+    relations.back().columns.push_back({std::string(column), type_of_column(type), modifier_of_column(type), is_uuid,
+                                        default_value == record::now_default});
 }
 
 Translation translate(std::string_view text, const Session& session, std::span<const Parameter> parameters) {

@@ -22,7 +22,8 @@ struct Column {
     Type type = Type::text;
     std::int32_t modifier = -1;  // as in pg_attribute.atttypmod
     bool is_uuid = false;        // its type is text, unless the session has set weir.uuid
-    bool has_months = false;     // of a result: an interval that is held as text (types.h)
+    bool defaults_to_now = false;
+    bool has_months = false;  // of a result: an interval that is held as text (types.h)
 
     Type shown_type(bool shows_uuids) const { return is_uuid && shows_uuids ? Type::uuid : type; }
 };
@@ -37,9 +38,10 @@ struct Relation {
 
 // Run this with our own meaning and the caller's key, and give each row, to add_column() in order.
 inline constexpr std::string_view relations_query =
-    "SELECT \"table\", kind, \"column\", type, is_uuid FROM sys.columns ORDER BY \"table\", position";
+    "SELECT \"table\", kind, \"column\", type, is_uuid, default_value FROM sys.columns ORDER BY \"table\", position";
 void add_column(std::vector<Relation>& relations, std::string_view table, std::string_view kind,
-                std::string_view column, std::string_view type, bool is_uuid = false);
+                std::string_view column, std::string_view type, bool is_uuid = false,
+                std::string_view default_value = {});
 
 // pg_stat_activity reads this table. The caller brings it along with a query whose SQL names it.
 inline constexpr std::string_view activity_table = "sys.postgres_activity";
@@ -62,6 +64,8 @@ struct Session {
     std::int64_t server_started_at_ms = 0;
     // Whether any event of the stream has this member in its `payload`. Only a DELETE asks.
     std::function<bool(std::string_view stream, std::string_view member)> has_member = {};
+    // Returns the members that the stream's recent events have. Only the error about an unknown column asks.
+    std::function<std::vector<std::string>(std::string_view stream)> members = {};
     // Returns a subquery that FROM reads in the place of a stream, table or view, or nothing to read it as it is. The
     // subquery has no hidden columns, so the function is told whether the query may name one.
     std::function<std::optional<std::string>(const Relation& relation, bool names_hidden)> substitute = {};

@@ -44,6 +44,12 @@ Checked<std::vector<pgsql::Column>> Session::copied_columns(const Job& job, cons
             return Problem{"42703", concat("column \"", name, "\" of relation \"", relation.name, "\" does not exist")};
         columns.push_back(*column);
     }
+    for (const pgsql::Column& column : all)
+        if (column.type == pgsql::Type::timestamp && column.defaults_to_now && variables_.zone().name != "UTC" &&
+            sql::find_named(columns, column.name, &pgsql::Column::name) == nullptr)
+            return Problem{"0A000", concat("COPY would give the timestamp column ", column.name,
+                                           " the time in UTC, and not the session's. Send its values too, or first "
+                                           "run SET TIME ZONE 'UTC'")};
     return columns;
 }
 

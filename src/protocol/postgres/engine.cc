@@ -248,7 +248,8 @@ Checked<> Engine::read_relations(const Job& job, bool of_this_shard) {
     snapshot_.reset();
     relations_.clear();
     JobSink sink(job, [this](const JobSink::Row& row) {
-        pgsql::add_column(relations_, row[0].text, row[1].text, row[2].text, row[3].text, row[4].integer != 0);
+        pgsql::add_column(relations_, row[0].text, row[1].text, row[2].text, row[3].text, row[4].integer != 0,
+                          row[5].text);
         return Checked<>();
     });
     const bool is_current =
@@ -289,6 +290,15 @@ Checked<pgsql::Translation> Engine::translate(const Job& job, const Command& com
                                          sink);
         if (!searched) undescribed = searched.error();
         return !searched || sink.rows > 0;
+    };
+    session.members = [&](std::string_view stream) {
+        std::vector<std::string> members;
+        JobSink sink(job, [&members](const JobSink::Row& row) {
+            members.emplace_back(row[0].text);
+            return Checked<>();
+        });
+        const std::string text = "SELECT substr(field, 3) FROM sys.fields WHERE stream = " + sql::quote_string(stream);
+        return look_up(context_, job, text, sink) ? members : std::vector<std::string>();
     };
     std::string view_query;
     if (command.added_columns) {

@@ -11,7 +11,7 @@ from typing import Any
 import pytest
 from support.databases import Postgres
 from support.foreign import series, snappy
-from support.postgres import PostgresServer, connect, driver, failure, notices_of
+from support.postgres import PostgresServer, connect, driver, failure
 from support.senders import PROTOBUF
 
 TABLE = pathlib.Path(__file__).resolve().parents[3] / "src/language/syntax/advice.cc"
@@ -216,21 +216,19 @@ def test_advice_on_two_conversions_of_a_zone() -> None:
     local = "{} AT TIME ZONE 'America/New_York'"
     twice = local.format("{} AT TIME ZONE 'UTC'")
     with both_servers() as (oracle, _, session):
-        notices = notices_of(session)
-        for item, warns in [(twice.format("ts"), True), (twice.format("coalesce(ts, a)"), True),
+        for item, is_refused in [(twice.format("ts"), True), (twice.format("coalesce(ts, a)"), True),
                             ("timezone('Asia/Tokyo', timezone('utc', ts))", True), (local.format("ts"), False),
                             (twice.format("ts::timestamptz"), False), (twice.format("now()"), False),
                             (twice.format("ts::timestamp"), False),
                             (local.format("ts AT TIME ZONE 'Asia/Tokyo'"), False)]:
-            notices.clear()
-            session.execute(VALUE.format(item))
-            assert ["leave out the first conversion" in notice for notice in notices] == [True] * warns, item
+            if is_refused:
+                assert "leave out the first conversion" in failure(session, VALUE.format(item)), item
+            else:
+                session.execute(VALUE.format(item))
         for query in ("SELECT {} FROM (SELECT ts AT TIME ZONE 'UTC' AS u FROM t) s",
                       "WITH a AS (SELECT ts AT TIME ZONE 'UTC' AS v FROM t), b AS (SELECT v AS u FROM a) "
                       "SELECT {} FROM (SELECT * FROM b) s"):
-            notices.clear()
-            session.execute(query.format(local.format("u")))
-            assert local.format("write x") in notices[0], query
+            assert local.format("write x") in failure(session, query.format(local.format("u"))), query
         meant = oracle.execute(VALUE.format(twice.format("ts::timestamp"))).fetchall()
         assert session.execute(VALUE.format(local.format("ts"))).fetchall() == meant
 

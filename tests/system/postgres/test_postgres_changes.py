@@ -21,7 +21,7 @@ def test_postgres_changes_delete_removes_what_select_shows() -> None:
             (1, "test1", None), (2, "Test2", None), (3, "TEST3", None), (4, "a", "2026-01-01T07:59:00Z"),
             (5, "b", "2026-01-01T08:00:00Z"), (6, "c", None), (7, "d", None), ("bad", "test4", None),
             ("bad", "Test5", None))))
-        assert "did you mean user?" in failure(session, "DELETE FROM s WHERE usr IS NULL")
+        assert "did you mean payload ->> 'user'?" in failure(session, "DELETE FROM s WHERE usr IS NULL")
         notices.clear()
         assert session.execute("""DELETE FROM "public"."s" AS x WHERE x.name LIKE 'test%' CASCADE""").rowcount == 1
         assert notices[:3] == ["s (stream): 1", "s_dead_letters (dead letters): 1", "names (view): 1"], notices
@@ -40,9 +40,10 @@ def test_postgres_changes_delete_refuses_a_name_that_no_event_has() -> None:
     with PostgresServer() as server, connect(server.postgres) as session:
         server.post("users", "\n".join(json.dumps({"user_id": n}) for n in range(5)))
         said = failure(session, "DELETE FROM users WHERE customer_id IS NULL")
-        assert said.startswith("42703") and "payload ->> '$.customer_id'" in said, said
+        assert said.startswith("42703") and "no recent event has such a member" in said, said
         assert "42703" in failure(session, "DELETE FROM users WHERE gone IS NULL AND user_id > %s", [[1]])
-        assert session.execute("DELETE FROM users WHERE user_id = %s", [1]).rowcount == 1
+        assert "write payload ->> 'user_id'" in failure(session, "DELETE FROM users WHERE user_id = 1")
+        assert session.execute("DELETE FROM users WHERE (payload ->> 'user_id')::int = %s", [1]).rowcount == 1
         assert session.execute("DELETE FROM users WHERE payload ->> '$.customer_id' IS NULL").rowcount == 4
 
 
@@ -97,15 +98,14 @@ def test_postgres_changes_delete_refuses_a_value_in_place_of_a_condition() -> No
     with PostgresServer() as server, connect(server.postgres) as session:
         server.sql("CREATE STREAM s (n INTEGER, at TIMESTAMP, payload JSON FROM '$')")
         server.post("s", '{"n":1,"paid":true}\n{"n":2,"at":"2026-01-01"}\n{"n":3}')
-        # `paid`, GLOB and 1h have a meaning only in our own SQL.
-        for wrong in ("n = 2 OR 3", "n", "at", "paid = 2 OR 3", "paid = 2 OR n", "paid = 2 OR NOT (paid AND -1)",
-                      "paid - 1", "n GLOB '2' OR 3", "at > now() - 1h OR 3", "paid = 2 OR abs(n)",
-                      "n IN (SELECT n FROM s WHERE paid = 2 OR 3)"):
+        for wrong in ("n = 2 OR 3", "n", "at", "n = 2 OR n", "n = 2 OR NOT (n > 0 AND -1)", "n - 1", "n GLOB '2' OR 3",
+                      "at > now() - 1h OR 3", "n = 2 OR abs(n)", "n IN (SELECT n FROM s WHERE n = 2 OR 3)",
+                      "payload ->> 'paid'"):
             assert failure(session, "DELETE FROM s WHERE " + wrong).startswith("42804"), wrong
-        for wrong in "paid = 2 OR '3'", "paid = 2 OR n < ''":
+        for wrong in "n = 2 OR '3'", "n = 2 OR n < ''", "n > '7.5'":
             assert failure(session, "DELETE FROM s WHERE " + wrong).startswith("22P02"), wrong
-        assert session.execute("DELETE FROM s WHERE NOT paid OR n > '7.5'").rowcount == 0
-        assert session.execute("DELETE FROM s WHERE payload ->> 'paid'").rowcount == 1
+        assert failure(session, "DELETE FROM s WHERE NOT paid").startswith("42703")
+        assert session.execute("DELETE FROM s WHERE (payload ->> 'paid')::boolean").rowcount == 1
         assert numbers(server) == [2, 3]
 
 
@@ -133,7 +133,7 @@ def test_postgres_changes_a_sqlstate_does_not_depend_on_the_text_that_an_error_q
                                 ("SELECT n FROM s AS x 'too deeply'", "42601"),
                                 ("SELECT n FROM s FOR UPDATE", "0A000"),
                                 ("INSERT INTO s VALUES (1, 'a: NOT NULL, but b')", "23514"),
-                                ("INSERT INTO s SELECT 1, 'a' FROM generate_series(now(), now(), '1d', 'x')", "22023"),
+                                ("INSERT INTO s SELECT 1, 'a' FROM generate_series(now(), now(), '1d', 'x')", "42883"),
                                 ("DELETE FROM s WHERE absent(n)", "42883"),
                                 ("CREATE STREAM u (n INTEGER CHECK (_offset > 0))",
                                  "42703 CHECK of column n: _offset cannot be read here")):

@@ -164,20 +164,14 @@ def test_postgres_dialect_gives_plain_views_their_exact_types() -> None:
         assert server.sql("SELECT * FROM w WHERE is_huge") == [["2026-03-01", 1]]
 
 
-def test_postgres_dialect_says_which_cast_makes_a_member_a_number() -> None:
+def test_postgres_dialect_needs_a_cast_to_make_a_member_a_number() -> None:
     with PostgresServer() as server, connect(server.postgres) as session:
         server.post("sensors", '{"room":"a","temp":21.5}\n{"room":"a","temp":9}')
-        notices: list[str] = []
-        session.add_notice_handler(lambda notice: notices.append(notice.message_primary))
         for number, kind in enumerate(("VIEW", "MATERIALIZED VIEW")):
-            create = f"CREATE {kind} {{}}{number} AS SELECT room, {{}} AS hi, sum(temp) AS s FROM sensors GROUP BY room"
-            notices.clear()
-            session.execute(create.format("bare", "max(temp)"))
-            advice = [notice for notice in notices if "get text for hi;" in notice]
-            assert len(advice) == 1, notices
-            notices.clear()
-            session.execute(create.format("cast", advice[0].split("write ")[1]))
-            assert not [notice for notice in notices if "get text" in notice]
+            create = f"CREATE {kind} cast{number} AS SELECT max({{0}}) AS hi, sum({{0}}) AS s FROM sensors"
+            assert state(session, create.format("temp")) == "42703"
+            assert state(session, create.format("payload ->> 'temp'")) == "42883"
+            session.execute(create.format("(payload ->> 'temp')::float8"))
             wait_for(lambda: state(session, f"SELECT * FROM cast{number}") is None, "the view")
             assert session.execute(f"SELECT hi, s FROM cast{number}").fetchall() == [(21.5, 30.5)]
 

@@ -114,14 +114,19 @@ def test_postgres_habits_default_to_now() -> None:
     with PostgresServer() as server, connect(server.postgres) as session:
         session.execute("CREATE TABLE t (id INTEGER PRIMARY KEY, n INTEGER, "
                         "at TIMESTAMP(6) NOT NULL DEFAULT CURRENT_TIMESTAMP)")
-        [(before,)] = rows(session, "SELECT now()")
+        session.execute("SET TimeZone = 'Asia/Tokyo'")
+        [(before, local)] = rows(session, "SELECT now(), localtimestamp")
         [(first,)] = rows(session, "INSERT INTO t (id, n) VALUES (1, 0) RETURNING at")
         session.execute("UPDATE t SET n = 1")
         session.execute("INSERT INTO t (id, n) VALUES (1, 5) ON CONFLICT (id) DO UPDATE SET n = t.n + excluded.n")
-        assert first >= before and rows(session, "SELECT n, at FROM t") == [(6, first)]
+        assert first >= local and rows(session, "SELECT n, at FROM t") == [(6, first)]
         session.execute("INSERT INTO t VALUES (2, 0, '2020-01-01')")
         [(reset,)] = rows(session, "UPDATE t SET at = DEFAULT WHERE id = 2 RETURNING at")
         assert reset >= first and rows(session, "SELECT at FROM t WHERE id = 2") == [(reset,)]
+        session.execute("INSERT INTO t (id) SELECT 3; INSERT INTO t VALUES (4, 0, DEFAULT)")
+        assert rows(session, "SELECT count(*) FROM t WHERE at BETWEEN now() - interval '1 hour' AND now()") == [(4,)]
+        assert state(session, "COPY t (id) FROM STDIN") == "0A000"
+        session.execute("RESET TimeZone")
         session.execute("CREATE STREAM s (n INTEGER, at TIMESTAMP DEFAULT (now())) PARTITIONS 1")
         body = b'[{ }, {"at": null , "n": 2}, {"n": 3, "x": {"at": 1}}, {"at": "2020-01-01T00:00:00Z"}]'
         for _ in range(2):
@@ -130,7 +135,7 @@ def test_postgres_habits_default_to_now() -> None:
             assert status == 200, status
         assert [at >= before for at, in rows(session, "SELECT at FROM s")] == [True, True, True, False]
         for name in "s", "t":
-            session.execute(f"ALTER TABLE {name} ADD COLUMN added TIMESTAMP NOT NULL DEFAULT now()")
+            session.execute(f"ALTER TABLE {name} ADD COLUMN added TIMESTAMPTZ NOT NULL DEFAULT now()")
             [(added,)] = rows(session, f"SELECT DISTINCT added FROM {name}")
             assert added >= reset
         stored = [server.sql(f"SELECT * FROM {name}") for name in "st"]

@@ -198,7 +198,7 @@ std::string Translator::set_clause(const Change& change, const Relation& target,
         const std::string name = syntax::quoted_name(column.name);
         append_all(sql, sql.empty() ? " SET " : ", ", name, " = ");
         if (item.value == nullptr)
-            sql += "DEFAULT";
+            sql += assigned_default(column);
         else if (change.verb == Change::Verb::insert && item.is_excluded())
             sql += "excluded." + name;  // an upsert of whole rows is recognised by this form
         else
@@ -232,12 +232,19 @@ std::string Translator::inserted_rows(const Change& change, const Relation& targ
         columns.push_back(column_named(target, name));
         append_all(head, columns.size() == 1 ? " (" : ",", syntax::quoted_if_needed(columns.back().name));
     }
+    Values added;  // for the columns that the statement leaves out, and whose own default would be wrong
+    for (const Column& column : change.columns.empty() ? std::vector<Column>() : target.columns) {
+        const std::string value = assigned_default(column);
+        if (value == "DEFAULT" || syntax::find_named(columns, column.name, &Column::name) != nullptr) continue;
+        append_all(head, ",", syntax::quoted_if_needed(column.name));
+        added.push_back(made(value, Type::text));
+    }
     if (!change.columns.empty()) head += ')';
     const auto type_at = [&columns](std::size_t i) { return i < columns.size() ? columns[i].type : Type::text; };
     if (change.query == nullptr) {
         Scope scope;
         const auto value_at = [&](const Expr* value, std::size_t i) -> std::string {
-            if (value == nullptr) return "DEFAULT";
+            if (value == nullptr) return i < columns.size() ? assigned_default(columns[i]) : "DEFAULT";
             // The column rejects it, and says why.
             if (category_of(type_at(i)) == 'N' && is_nan_constant(*value, parameters_)) return "'NaN'";
             return assigned(expression(*value, scope), type_at(i));
@@ -247,7 +254,7 @@ std::string Translator::inserted_rows(const Change& change, const Relation& targ
             head += &row == change.rows.data() ? "(" : ",(";
             for (std::size_t i = 0; i < row.values.size(); ++i)
                 append_all(head, i == 0 ? "" : ",", value_at(row.values[i], i));
-            head += ')';
+            append_all(head, added.empty() ? "" : ",", joined(added, ","), ')');
             if (!is_within_limits(row.span.first, 0) || head.size() > limits::query_bytes_max) break;
             // SQLite compiles many rows in quadratic time, so the port divides them (halves_of_insert()).
             if (change.rows.size() > 1 && head.size() > limits::sql_bytes_max && tree_.queries.empty()) {
@@ -272,6 +279,8 @@ std::string Translator::inserted_rows(const Change& change, const Relation& targ
         rows = wrapped(std::move(rows));
     for (std::size_t i = 0; i < rows.items.size(); ++i)
         rows.items[i].value.sql = assigned(rows.items[i].value, type_at(i));
+    for (const Value& value : added)
+        rows.items.push_back({"", "", value});
     return head + " " + rows.sql();
 }
 
@@ -291,6 +300,12 @@ std::string Translator::assigned(const Value& value, Type to) {
     if (value.type != Type::timestamptz) return category_of(to) == 'N' ? value.sql : as_text(value).sql;
     // Beside a TIMESTAMP, the text of another row would be read as a time in UTC.
     return to == Type::timestamptz ? "rfc3339(" + value.sql + ")" : value.sql;
+}
+
+// A column's own now() is the time in UTC, and that of a `timestamp` must be the session's.
+std::string Translator::assigned_default(const Column& column) {
+    const bool needs_zone = column.type == Type::timestamp && column.defaults_to_now && !local("").empty();
+    return needs_zone ? assigned_local_time(made("now()", Type::timestamptz)) : "DEFAULT";
 }
 
 // The column holds the clock's time as if in UTC. With a Z, the session's zone does not move it.

@@ -9,6 +9,7 @@
 #include "syntax/advice.h"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 namespace weir::pgsql::detail {
@@ -320,12 +321,32 @@ Value Translator::column(const Expr& expr, Scope& scope) {
                                    ? ": did you mean " + syntax::quoted_if_needed(near) + "?"
                                : !of_quotes.empty() ? ": " + of_quotes
                                : !has("_value")     ? ""
-                               : has("payload")     ? ": for a member of the event, write payload ->> " + member
-                                                    : ": for a member of the event, write _value::jsonb ->> " + member;
+                                                : advice_on_member(name, has("payload") ? "payload" : "_value::jsonb");
     return fail(expr.token, "42703",
                 "column " +
                     (expr.path.size() == 1 ? "\"" + name + "\"" : expr.path[expr.path.size() - 2].text + "." + name) +
                     " does not exist" + advice);
+}
+
+// A member that no event has is NULL everywhere, so a change must not be advised to ask for one.
+std::string Translator::advice_on_member(const std::string& name, std::string_view event) const {
+    std::vector<std::string> members;
+    bool is_known = false;
+    for (const Relation* relation : read_) {
+        if (error_ || !relation->has_hidden_columns || !session_.members) continue;
+        std::ranges::copy(session_.members(relation->name), std::back_inserter(members));
+        is_known = is_known || (root_ == nullptr && event == "payload" && session_.has_member &&
+                                session_.has_member(relation->name, name));
+    }
+    const auto read = [event](const std::string& member) {
+        return concat(event, " ->> ", syntax::quote_string(member));
+    };
+    if (!is_known && std::ranges::count(members, name) == 0) {
+        const std::string near = nearest(name, members);
+        if (!near.empty() && edit_distance(name, near) <= 2) return concat(": did you mean ", read(near), "?");
+        if (root_ == nullptr && session_.members) return ", and no recent event has such a member";
+    }
+    return ": for a member of the event, write " + read(name);
 }
 
 // The argument of counter_rate() and its relatives is a member of the event, unless a column has its name.

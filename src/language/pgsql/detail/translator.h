@@ -205,6 +205,7 @@ class Translator {
     std::string inserted_rows(const Change& change, const Relation& target);
     // The SQL of a value for a column of type `to`.
     std::string assigned(const Value& value, Type to);
+    std::string assigned_default(const Column& column);
     std::string assigned_local_time(const Value& value);
     std::string assigned_array(const Value& value);
     std::string assigned_constant(const Value& value, Type to);
@@ -265,6 +266,7 @@ class Translator {
     const Field* find_field(const Expr& column, const Scope& scope, bool is_exact);
     std::pair<const Field*, const Scope*> find_column(const Expr& column, const Scope& scope);
     Value column(const Expr& expr, Scope& scope);
+    std::string advice_on_member(const std::string& name, std::string_view event) const;
     std::optional<Value> counter_member(const Expr& name, Scope& scope);
     Value parameter(const Expr& expr);
     Value choice(const Expr& expr, Scope& scope);
