@@ -80,7 +80,7 @@ ALTER MATERIALIZED VIEW v ADD COLUMN most AS max(n);
 ALTER MATERIALIZED VIEW v DROP COLUMN c;
 --> error: column c would be dropped
 ALTER STREAM copied SET PROTECTED;
-CREATE OR REPLACE STREAM copied AS SELECT * FROM e WHERE k > 0;
+CREATE OR REPLACE STREAM copied AS SELECT * FROM e WHERE k > 0 FROM NOW;
 SELECT n, c, most FROM v;
 --> n | c | most
 --> 5 | 1 | 5
@@ -105,7 +105,7 @@ DROP MATERIALIZED VIEW hourly;
 
 -- A derived stream keeps its columns and events under a new SELECT.
 CREATE STREAM picked PROTECTED AS SELECT k FROM e;
-CREATE OR REPLACE STREAM picked AS SELECT k FROM e WHERE k > 5;
-CREATE OR REPLACE STREAM picked AS SELECT k, k + 1 AS next FROM e;
+CREATE OR REPLACE STREAM picked AS SELECT k FROM e WHERE k > 5 FROM NOW;
+CREATE OR REPLACE STREAM picked AS SELECT k, k + 1 AS next FROM e FROM NOW;
 DROP STREAM picked;
 --> error: picked is protected

@@ -61,7 +61,7 @@ def test_answers_of_a_sink_stay_protected() -> None:
 def test_a_replaced_flow_leaves_no_kept_rows_unprotected() -> None:
     view = "CREATE OR REPLACE MATERIALIZED VIEW names AS SELECT org, max(name) AS name FROM {} GROUP BY 1"
     joined = "CREATE OR REPLACE STREAM {} AS SELECT v.org, n.name FROM visits v JOIN {} n ON n.org = v.org"
-    alone = "CREATE OR REPLACE STREAM of_table {} AS SELECT org, name FROM visits"
+    alone = "CREATE OR REPLACE STREAM of_table {} AS SELECT org, name FROM visits FROM NOW"
     with Server(env=KEYS) as server:
         for statement in ("CREATE STREAM members (org INTEGER, name TEXT) PER CUSTOMER (org)",
                           "CREATE TABLE owners (org INTEGER PRIMARY KEY, name TEXT) PER CUSTOMER (org)",

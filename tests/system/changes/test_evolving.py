@@ -295,7 +295,7 @@ def test_evolving_a_tail_of_a_table_begins_again_with_its_new_columns():
 def test_evolving_a_table_as_select_gains_columns_for_later_changes():
     with Server() as server:
         server.sql("CREATE STREAM s (k TEXT, at TIMESTAMP, n INTEGER, m INTEGER) PARTITIONS 1")
-        table = "CREATE OR REPLACE TABLE t AS SELECT k, at, {} FROM s PRIMARY KEY (k, at) DELETE WHEN n = 0"
+        table = "CREATE OR REPLACE TABLE t AS SELECT k, at, {} FROM s PRIMARY KEY (k, at) DELETE WHEN n = 0 FROM NOW"
         server.sql(table.format("n"))
         server.sql("CREATE MATERIALIZED VIEW v AS SELECT * FROM t")
         send(server, "s", *({"k": "a", "at": f"2026-01-0{n}", "n": n, "m": 9} for n in (1, 2, 3)))

@@ -32,7 +32,7 @@ CHANGES = [
     ["ALTER STREAM pay RENAME n TO amount", "ALTER TABLE rates DROP gone, RENAME w TO weight, ADD note TEXT",
      "CREATE OR REPLACE " + SUMS.format("min(id) AS first_id, 2 * count(*) AS events, max(amount) AS most, g")],
     ["ALTER STREAM pay ALTER amount TYPE DECIMAL(15, 2)", "ALTER STREAM pay SET DEDUP KEY (shop, id) WITHIN 1h"],
-    ["DELETE FROM pay WHERE shop = 'import' FORGET IDS"],
+    ["DELETE FROM pay WHERE shop = 'import' KEEP RESULTS FORGET IDS"],
     ["ALTER MATERIALIZED VIEW paid REBUILD", "ALTER MATERIALIZED VIEW sums REBUILD"],
 ]
 

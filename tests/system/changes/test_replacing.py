@@ -152,7 +152,7 @@ def test_replacing_is_refused_whole_and_names_what_is_in_the_way():
         settled(server)
         replace(server, "v", "SELECT g, sum(n) AS n, count(*) AS events FROM copy GROUP BY g")
         assert "latest reads copy" in refusal(
-            server, "CREATE OR REPLACE STREAM copy AS SELECT g, s.n FROM s JOIN latest ON latest.h = s.h")
+            server, "CREATE OR REPLACE STREAM copy AS SELECT g, s.n FROM s JOIN latest ON latest.h = s.h FROM NOW")
 
         for name in "s", "latest", "absent":
             assert "no materialized view" in refusal(server, f"ALTER MATERIALIZED VIEW {name} REBUILD", 404)
@@ -171,7 +171,7 @@ def test_replacing_a_rebuild_forgets_deleted_events_and_takes_the_present_table(
                              "JOIN prices FOR SYSTEM_TIME AS OF PROCTIME() p ON p.g = s.g GROUP BY s.g")
         replace(server, "total", "SELECT sum(due) AS due FROM v")
         send(server, "s", {"g": 1, "n": 1}, {"g": 1, "n": 500})
-        server.sql("DELETE FROM s WHERE n = 500")
+        server.sql("DELETE FROM s WHERE n = 500 KEEP RESULTS")
         server.sql("INSERT OR REPLACE INTO prices VALUES (1, 20)")
         assert server.sql("SELECT * FROM total") == [[5010]]
         with Tail(server, "/v1/views/total/tail") as tail:

@@ -122,7 +122,7 @@ def test_why_says_what_holds_an_event_back_and_what_it_cannot_know():
         says(server, "s 0:2", squares="stored: 0:1 .*by its order")
         says(server, "s 0:3", squares="dead letter: .*64 bits")
         says(server, "s id:9", s="not found: .*the oldest stored event arrived at")
-        server.sql("CREATE OR REPLACE STREAM copied AS SELECT id, n FROM s WHERE n > 9")
+        server.sql("CREATE OR REPLACE STREAM copied AS SELECT id, n FROM s WHERE n > 9 FROM NOW")
         says(server, "s 0:1", copied="stored: 0:1")
         says(server, "s 0:0", copied="unknown: .*its definition has changed since.*as of now, n > 9 is false")
 
@@ -206,15 +206,15 @@ def test_why_does_not_take_another_event_for_this_one_after_a_change():
                "CREATE MATERIALIZED VIEW by_n AS SELECT n, count(*) AS c FROM s GROUP BY n")
         send(server, "s", {"id": 1, "k": "x", "n": 5}, {"id": 2, "k": "x", "amount": 5}, {"id": 3, "k": "y"})
         send(server, "s", {"id": 4, "k": "z", "n": 7})
-        create(server, "CREATE OR REPLACE STREAM wider AS SELECT k, id FROM s WHERE id > 1",
-               "CREATE OR REPLACE STREAM other AS SELECT n AS id FROM s",
+        create(server, "CREATE OR REPLACE STREAM wider AS SELECT k, id FROM s WHERE id > 1 FROM NOW",
+               "CREATE OR REPLACE STREAM other AS SELECT n AS id FROM s FROM NOW",
                "ALTER STREAM s ALTER COLUMN n ADD FROM '$.amount'")
         says(server, "s 0:0", wider="unknown", positive="counted", by_n="counted", copied="stored: 0:0")
         says(server, "s 0:1", positive="unknown: the path from which n", by_n="unknown", copied="stored: 0:1")
         says(server, "s 0:2", wider="stored: 0:1", positive="filtered", totals="counted")
         says(server, "s 0:3", other="stored: 0:3")
 
-        create(server, "DELETE FROM totals WHERE k = 'x'", "DELETE FROM s WHERE id = 2")
+        create(server, "DELETE FROM totals WHERE k = 'x'", "DELETE FROM s WHERE id = 2 KEEP RESULTS")
         send(server, "s", {"id": 5, "k": "x"})
         says(server, "s 0:0", totals="row found: .*c is now 1; a later DELETE[^;]*$", keys="unknown: .*other events")
         says(server, "s 0:4", totals="counted", keys="stored: 0:4")

@@ -135,7 +135,7 @@ def test_mqtt_text_payloads_are_the_same_in_queries_and_flows() -> None:
         assert server.sql("SELECT * FROM plain") == [["a", "ON", 1]]
         shows(server, "SELECT state FROM texts ORDER BY _offset", [["OFF"], ["grün"], [None], [None], ['"ON"'], ["ON"]])
         shows(server, "SELECT * FROM latest", [["a", "ON"]])
-        server.sql("DELETE FROM s WHERE _value = 'ON'")
+        server.sql("DELETE FROM s WHERE _value = 'ON' KEEP RESULTS")
         server.sql("ALTER MATERIALIZED VIEW plain REBUILD")
         shows(server, "SELECT * FROM plain", [["a", '"ON"', 0]])
 

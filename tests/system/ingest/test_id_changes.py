@@ -79,9 +79,9 @@ def test_ids_forgotten_events_can_be_sent_again():
         counts(server, orders(range(400)))
         doctor(server)
         counts(server, orders(range(400, 450)))
-        server.sql("DELETE FROM s WHERE id = 7")
+        server.sql("DELETE FROM s WHERE id = 7 KEEP RESULTS")
         server.sql("EXPLAIN DELETE FROM s WHERE id = 8 CASCADE FORGET IDS")
-        notes = {row[0]: row[3] for row in server.sql("DELETE FROM s WHERE id >= 300 AND id % 2 = 0 FORGET IDS")}
+        notes = {row[0]: row[3] for row in server.sql("DELETE FROM s WHERE id >= 300 AND id % 2 = 0 KEEP RESULTS FORGET IDS")}
         assert "ALTER MATERIALIZED VIEW v REBUILD" in notes["v"], notes
         assert counts(server, orders(range(380))) == (40, 340)
         server.kill()
@@ -91,7 +91,7 @@ def test_ids_forgotten_events_can_be_sent_again():
         assert counts(server, orders(range(450))) == (0, 450)
         assert server.sql("SELECT count(*) FROM s WHERE serial = 302") == [[1]]
         assert "no id is forgotten" in warnings_of(server, "DELETE FROM s WHERE id = 7 FORGET IDS")
-        server.sql("DELETE FROM s WHERE id = 9")
+        server.sql("DELETE FROM s WHERE id = 9 KEEP RESULTS")
         server.sql("ALTER STREAM s SET DEDUP KEY (id) WITHIN 1d")
         assert counts(server, orders(range(450))) == (2, 448)  # a new key does not know deleted events
 

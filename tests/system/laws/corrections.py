@@ -37,7 +37,7 @@ def total(rows: list[Row]) -> list[Any]:
 
 def extremes(rows: list[Row]) -> list[Any]:
     numbers = [row["n"] for row in rows]
-    return [min(numbers), max(numbers), len(set(numbers)), max(rows, key=lambda row: row["ts"])["n"]]
+    return [min(numbers), max(numbers), len(set(numbers)), max(reversed(rows), key=lambda row: row["ts"])["n"]]
 
 
 def hour_of(row: Row) -> int:
@@ -73,8 +73,8 @@ STREAMS = [
          derive=lambda row: [row] if row["n"] % 3 > 0 else []),
     Kind(STREAM + "id, k, n * 2 AS n, ts FROM {source}", "id, k, n", derive=lambda row: [row | {"n": row["n"] * 2}]),
     Kind(STREAM + "id, k, n, ts FROM {source} WHERE k < 3 UNION ALL SELECT id, k, n + 1 AS n, ts FROM {source} "
-         "WHERE k > 1", "id, k, n",
-         derive=lambda row: [row] * (row["k"] < 3) + [row | {"n": row["n"] + 1}] * (row["k"] > 1)),
+         "WHERE k >= 3", "id, k, n",
+         derive=lambda row: [row] if row["k"] < 3 else [row | {"n": row["n"] + 1}]),
     Kind(STREAM + "e.id, e.k, e.n + CAST(j.value AS INTEGER) AS n, e.ts FROM {source} e, json_each('[0, 5]') j",
          "id, k, n", derive=lambda row: [row, row | {"n": row["n"] + 5}])]
 BY_K = Kind(VIEW + f"k, {TOTAL} FROM {{source}} GROUP BY k", "k, events, n", by_k,
@@ -245,11 +245,11 @@ class History:
         self.people.append(f"person-{len(self.times)}-{len(self.erased)}-q7")
         gone = [row for row in self.root.rows if row["who"] == who]
         self.delete(f"DELETE FROM s WHERE who = '{who}' CASCADE")
-        self.take_out(gone, lambda flow: flow.is_stream() or flow.has_who())
+        self.take_out(gone, lambda flow: flow.is_stream() or flow.has_who() or flow.kind is TABLE)
         for one in self.relations:
             if one.has_who():
                 one.rows = [row for row in one.rows if row["who"] != who]
-            elif one.source and one.source.has_who() and not one.is_stream():
+            elif one.source and one.source.has_who() and not one.is_stream() and one.kind is not TABLE:
                 one.may_be_refused = True
         self.kept_ids += [row["id"] for row in gone]
         self.erased.append(who)
@@ -270,7 +270,7 @@ class History:
                 wanted[f"SELECT a, b FROM {one.name}_over"] = one.kind.result_over(one.expected())
             for query, rows in wanted.items():
                 got = self.node().sql(query)
-                assert sorted(got, key=str) == sorted(rows, key=str), "\n".join([query, *self.log])
+                assert sorted(got, key=str) == sorted(rows, key=str), "\n".join([*self.log, f"{query}: {got} {rows}"])
 
     def check_erased(self, servers: list[Any]) -> None:
         wait_for(lambda: self.node().sql("SELECT min(done) FROM sys.deletions") == [[True]], "all nodes are done")

@@ -72,11 +72,11 @@ class Twins:
                   "CREATE OR REPLACE MATERIALIZED VIEW pages AS SELECT org, page, user_id, count(*) AS x FROM events "
                   "WHERE n < 8 GROUP BY 1, 2, 3",
                   "CREATE OR REPLACE STREAM tagged AS SELECT e.org, t.value AS x FROM events e, json_each(e.tags) t "
-                  "WHERE e.n > 1")
+                  "WHERE e.n > 1 FROM NOW")
         # The earlier events of a flow stay, so a correction must not open one that was closed.
         before = access(self.shared)
         corrected = ("CREATE OR REPLACE STREAM named AS SELECT e.org, e.id, u.name AS x FROM events e JOIN users u "
-                     "ON u.id = e.user_id AND u.account = e.org")
+                     "ON u.id = e.user_id AND u.account = e.org FROM NOW")
         assert [answer(server, corrected)[0] for server in (self.alone, self.shared)] == [200, 200]
         assert access(self.shared) == before
         assert [before[name] for name in ("users", "hours", "rolled", "pages", "tagged")] == ["account"] + ["org"] * 4

@@ -132,6 +132,6 @@ def test_copied_views_name_the_plain_view_when_they_refuse_a_change() -> None:
             change(server, statement)
         status, _, answer = server.sql_answer("ALTER STREAM s ALTER COLUMN n TYPE REAL")
         assert status == 409 and b"through a plain view" in answer and b"Add a column" in answer, answer
-        change(server, "DELETE FROM s WHERE n = 2")
+        change(server, "DELETE FROM s WHERE n = 2 KEEP RESULTS")
         status, _, answer = server.sql_answer("ALTER MATERIALIZED VIEW totals ADD COLUMN n AS count(*) ALLOW PARTIAL")
         assert status == 409 and b"without a plain view" in answer and b"a second view" in answer, answer

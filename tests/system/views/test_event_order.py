@@ -159,7 +159,7 @@ def test_event_order_over_takes_ties_as_sent_and_forgets_deleted_events():
             for order in range(5):
                 send(server, "orders", {"id": order, "state": state, "ts": PAST})
             restart_after_doctor(server)
-        server.sql("DELETE FROM orders WHERE id = 1")
+        server.sql("DELETE FROM orders WHERE id = 1 KEEP RESULTS")
         create(server, "STREAM", "built", select)
         for name in "steps", "built":
             server.sql(f"FLUSH {name}")

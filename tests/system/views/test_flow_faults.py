@@ -92,7 +92,7 @@ def test_flow_faults_a_view_that_counts_a_corrected_event_twice_warns_until_it_i
                      "kept AS SELECT count(*) AS c FROM pay", "by_id AS SELECT id, sum(n) AS s FROM pay GROUP BY id"):
             server.sql("CREATE MATERIALIZED VIEW " + view)
         server.sql("INSERT INTO pay VALUES ('a', 10)")
-        server.sql("EXPLAIN DELETE FROM pay WHERE id = 'a' FORGET IDS")
+        server.sql("EXPLAIN DELETE FROM pay WHERE id = 'a' KEEP RESULTS FORGET IDS")
         server.sql("DELETE FROM pay WHERE id = 'none' FORGET IDS")
         assert unhealthy(server) == {}
         server.sql("DELETE FROM pay WHERE id = 'a' CASCADE FORGET IDS")
@@ -109,7 +109,7 @@ def test_flow_faults_a_view_that_counts_a_corrected_event_twice_warns_until_it_i
         wait_for(lambda: unhealthy(server) == {}, "all are current")
         assert server.sql("SELECT s, c FROM total, counted") == [[12, 2]]
 
-        server.sql("DELETE FROM pay WHERE id = 'a' FORGET IDS")
+        server.sql("DELETE FROM pay WHERE id = 'a' KEEP RESULTS FORGET IDS")
         assert unhealthy(server)["by_id"] == "incomplete"
         server.sql("DELETE FROM pay WHERE id = 'a' CASCADE")  # that health must not keep anybody from erasing
         assert server.sql("SELECT * FROM by_id ALLOW STALE") == []

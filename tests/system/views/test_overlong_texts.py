@@ -31,7 +31,7 @@ def test_overlong_texts_make_a_view_incomplete():
             assert incomplete(server) == {"keyed", "largest", "built"}
             end()
             server.start()
-        server.sql("DELETE FROM notes WHERE length(body) > 1 ALLOW STALE")
+        server.sql("DELETE FROM notes WHERE length(body) > 1 KEEP RESULTS ALLOW STALE")
         server.sql("ALTER MATERIALIZED VIEW largest ADD COLUMN n AS count(*)")
         server.sql("ALTER MATERIALIZED VIEW keyed REBUILD")
         wait_for(lambda: incomplete(server) == {"largest", "built"}, "the rebuilt view")

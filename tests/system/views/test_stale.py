@@ -197,7 +197,7 @@ def test_stale_one_row_with_too_many_elements_stops_no_view():
         send((2, [1, 2, 3]))
         has("of_s", 8, True)
         has("of_t", 7, False)
-        server.sql("DELETE FROM s WHERE json_array_length(items) > 3")
+        server.sql("DELETE FROM s WHERE json_array_length(items) > 3 KEEP RESULTS")
         server.sql("ALTER MATERIALIZED VIEW of_s REBUILD")
         has("of_s", 8, False)
 

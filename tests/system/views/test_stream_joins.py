@@ -165,7 +165,7 @@ def test_stream_joins_delete_erases_the_groups_that_the_planner_added():
         answer = {row[0]: row[2:] for row in server.sql("DELETE FROM o WHERE cust = 1 AND sku IS NOT NULL CASCADE")}
         assert answer["totals"][1].startswith("not reached"), answer
         server.sql("DELETE FROM raw WHERE user.id = 3 CASCADE")
-        server.sql("DELETE FROM c WHERE id = 3")
+        server.sql("DELETE FROM c WHERE id = 3 KEEP RESULTS")
         server.kill()
         server.start()
         assert rows(server, "members") == rows(server, "totals") == [["north", 1]]
