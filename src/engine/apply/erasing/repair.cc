@@ -429,19 +429,24 @@ Status Applier::Flows::retract(const log::Retract& retract, const std::function<
 Status Applier::Flows::note_kept_results(const log::Retract& retract) {
     for (const ObjectId id : retract.erased)
         keep_results_so_far(*self_.views_.at(id));
+    std::map<const Stream*, std::vector<TimeSpan>> times;  // each stream is read once for all its views
     for (const ObjectId id : retract.kept) {
         View& view = *self_.views_.at(id);
-        std::vector<TimeSpan>& spans = view.history.kept_results;
         for (Stream* input : view.kind == FlowKind::view ? view.inputs : std::vector<Stream*>()) {
+            const bool is_new = !times.contains(input);
+            std::vector<TimeSpan>& spans = times[input];
             const auto note_times = [&spans](const stream::PartitionRows& rows) {
                 add_times_of(rows, spans);
                 return Status();
             };
-            const Status noted = read_again(*input, view, retracted_from(retract, input->def->id), note_times);
+            const Status noted =
+                is_new ? read_again(*input, view, retracted_from(retract, input->def->id), note_times) : Status();
             // Damaged events must not stand in the way of their own deletion.
             if (!noted && (!is_damage(noted.error()) || self_.options_.can_get_copy)) return noted;
-            if (!noted) keep_results_so_far(view);
+            if (!noted) spans = {TimeSpan()};
             join_spans(spans);
+            view.history.kept_results.insert(view.history.kept_results.end(), spans.begin(), spans.end());
+            join_spans(view.history.kept_results);
             view.changed = true;
         }
     }

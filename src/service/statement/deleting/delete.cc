@@ -518,14 +518,29 @@ class Deletion {
         return search_connectors(*all_->source(flow.name), at);
     }
 
+    // The rows of a table would outlast their changes, so it is corrected as by REBUILD. False: that is not possible.
+    Result<bool> plan_table_repair(const apply::ViewDefinition& table, const query::TracedEvents& traced) {
+        if (traced.may_have_expired || all_->format < since::retractions) return false;
+        log::Retract repair{.stream = table.id, .rebuilt = {table.id}};
+        add_removes(table.id, traced.events, repair.removed);
+        if (repair.removed.empty()) return true;
+        if (const Result<LogIndex> checked = log_entry(repair); !checked)
+            return checked.error().code == Errc::conflict ? Result<bool>(false) : checked.error();
+        repair.step = log::Retract::Step::rebuild;
+        table_repairs_.push_back(std::move(repair));
+        return true;
+    }
+
     // CASCADE also finds derived events by their origins. Returns whether that has found all of them. `why`: if the
     // condition has not reached the flow, the reason.
     Result<bool> trace_for_cascade(const apply::ViewDefinition& flow, std::size_t first_part, const std::string& why) {
-        if (!trace_ || flow.type != apply::FlowType::derived_stream) return false;
+        const bool is_table = flow.type == apply::FlowType::derived_table && first_part == parts_.size();
+        if (!trace_ || (flow.type != apply::FlowType::derived_stream && !is_table)) return false;
         const query::TracedEvents traced = TRY(trace_->follow(flow));
         const auto is_known = [this](ObjectId source) { return !untraced_.contains(source); };
         if (first_part == parts_.size()) {
-            const bool is_whole = traced.is_whole && std::ranges::all_of(flow.sources, is_known);
+            const bool is_whole = traced.is_whole && std::ranges::all_of(flow.sources, is_known) &&
+                                  (!is_table || TRY(plan_table_repair(flow, traced)));
             if (!is_whole) trace_->forget(flow.id);
             const std::string left = concat("not reached: what it has made of events that had left ",
                                             parts_[0].doomed.name, " earlier, because ", why);
@@ -721,6 +736,8 @@ class Deletion {
             else if (std::ranges::any_of(event_sources(*all_, *flow), keeps_its_events))
                 keep.erased.push_back(flow->id);
         }
+        if (!fits_in_entry(keep))  // they then count as different in all their windows
+            std::ranges::copy(std::exchange(keep.kept, {}), std::back_inserter(keep.erased));
         if (keep.kept.empty()) keep.removed.clear();
         if (all_->format < since::retractions || (keep.removed.empty() && keep.erased.empty())) return std::nullopt;
         return keep;
@@ -734,9 +751,7 @@ class Deletion {
         Lineage lineage(*all_, *all_->source(parts_[0].doomed.name));
         std::size_t hidden = 0;
         const std::vector<apply::ViewPtr> flows = flows_behind(*all_, parts_[0].doomed.id);
-        const auto is_derived = [](const apply::ViewPtr& flow) {
-            return flow->type == apply::FlowType::derived_stream;
-        };
+        const auto is_derived = [](const apply::ViewPtr& flow) { return flow->kind != apply::FlowKind::view; };
         if (statement_.cascade && parts_[0].doomed.kind == "stream" && run_.context.disk != nullptr &&
             std::ranges::any_of(flows, is_derived))
             trace_ = TRY(EventTrace::open(run_.context, parts_[0].doomed));
@@ -761,7 +776,10 @@ class Deletion {
             std::string why = statement_.keeps_results ? "KEEP RESULTS" : "add CASCADE";
             const std::size_t first_part = parts_.size();
             const auto follow_trace = [&]() -> Result<bool> {
-                return TRY(trace_for_cascade(*flow, first_part, why)) && untraced_.erase(flow->id) > 0;
+                const bool is_whole = TRY(trace_for_cascade(*flow, first_part, why));
+                // The trace does not show which events were joined with a table's rows.
+                if (is_whole && flow->kind == apply::FlowKind::stream) untraced_.erase(flow->id);
+                return is_whole;
             };
             if (statement_.cascade && search_.names_places()) {
                 why = "its offsets are those of other events";
@@ -963,12 +981,16 @@ class Deletion {
         }
         if (const std::optional<log::Retract> keep = statement_.rebuilds ? std::nullopt : kept_results())
             TRY(log_entry(*keep));
+        for (const log::Retract& repair : table_repairs_)
+            TRY(log_entry(repair));
         for (const log::ObjectPut& fault : faults_)
             TRY(log_entry(fault));
         // The target is last, and its events before its rows: a second try finds each by what is left of the other.
         for (auto part = parts_.rbegin(); part != parts_.rend(); ++part) {
             TRY(erase_old_connector_states(*part));
-            if (!rebuild_ || (!part->is_traced && &*part != parts_.data())) TRY(log_offsets(part->doomed));
+            const bool is_retracted =
+                rebuild_ ? part->is_traced || &*part == parts_.data() : part->is_traced && part->doomed.kind == "table";
+            if (!is_retracted) TRY(log_offsets(part->doomed));
             TRY(log_keys(part->doomed));
             if (part->erase) TRY(part->erase());
         }
@@ -1086,15 +1108,16 @@ class Deletion {
     shard::Handle& home_;
     DeleteSearch search_;
     std::shared_ptr<const catalog::CatalogSnapshot> all_, visible_;
-    std::vector<log::ObjectPut> faults_;  // logged first, because a second try may find no events
-    std::vector<Part> parts_;             // the target's is the first
-    std::vector<ObjectId> reached_;       // the target, and the flows below it
-    std::vector<ObjectId> refreshed_;     // the refreshed views among those, which CASCADE runs again
-    std::vector<ObjectId> views_behind_;  // the aggregations among them, in the order of the search
-    std::set<ObjectId> listed_ahead_;     // those whose keys were listed for a search that is still to come
-    std::set<ObjectId> erased_;           // the flows that CASCADE reaches by its condition
-    std::optional<EventTrace> trace_;     // of CASCADE
-    std::set<ObjectId> untraced_;         // the flows of which that may miss events
+    std::vector<log::ObjectPut> faults_;       // logged first, because a second try may find no events
+    std::vector<Part> parts_;                  // the target's is the first
+    std::vector<ObjectId> reached_;            // the target, and the flows below it
+    std::vector<ObjectId> refreshed_;          // the refreshed views among those, which CASCADE runs again
+    std::vector<ObjectId> views_behind_;       // the aggregations among them, in the order of the search
+    std::set<ObjectId> listed_ahead_;          // those whose keys were listed for a search that is still to come
+    std::set<ObjectId> erased_;                // the flows that CASCADE reaches by its condition
+    std::optional<EventTrace> trace_;          // of CASCADE
+    std::set<ObjectId> untraced_;              // the flows of which that may miss events
+    std::vector<log::Retract> table_repairs_;  // of CASCADE
     std::optional<log::Retract> rebuild_;
     std::vector<apply::RebuildObstacle> obstacles_;
     std::set<ObjectId> scanned_;        // the flows whose rows and state apply goes through

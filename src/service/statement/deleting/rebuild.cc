@@ -28,10 +28,7 @@ class RebuildPlanner {
             const bool is_corrected = one.fate == Fate::traced || one.fate == Fate::rebuilt;
             (is_corrected && !follows_events(all_, *flow) ? plan_.entry.rebuilt : plan_.entry.kept).push_back(flow->id);
         }
-        std::size_t ranges = 0;
-        for (const log::Remove& remove : plan_.entry.removed)
-            ranges += remove.offsets.size();
-        if (ranges > retracted_ranges_max)
+        if (!fits_in_entry(plan_.entry))
             return make_error(Errc::too_large, "these events have become too many in the flows behind ", target.name,
                               "; nothing was deleted: split the DELETE, for example by time");
         return std::move(plan_);
@@ -136,6 +133,13 @@ void add_removes(ObjectId stream, const query::EventPlaces& places, std::vector<
         if (ranges.empty() || ranges.back().to != offset) ranges.push_back({offset, offset});
         ++ranges.back().to;
     }
+}
+
+bool fits_in_entry(const log::Retract& retract) {
+    std::size_t ranges = 0;
+    for (const log::Remove& remove : retract.removed)
+        ranges += remove.offsets.size();
+    return ranges <= retracted_ranges_max;
 }
 
 Result<RebuildPlan> plan_rebuild(const Context& context, const apply::Definitions& all, const Doomed& target,

@@ -37,6 +37,8 @@ class EventTrace {
 // Appends a Remove for each partition of `places`.
 void add_removes(ObjectId stream, const query::EventPlaces& places, std::vector<log::Remove>& removes);
 
+bool fits_in_entry(const log::Retract& retract);
+
 struct RebuildPlan {
     enum class Fate : std::uint8_t {
         traced,     // a derived stream or table loses what it has made of the events
