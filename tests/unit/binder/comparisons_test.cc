@@ -54,9 +54,9 @@ TEST_CASE("a parameter is bound as its literal, and is still printed as a parame
     };
     f("WHERE ts < now() - ?", {"30 days", true}, "WHERE ts < now() - weir_interval(2592000000)");
     f("WHERE ts < now() - ?", {"60000", true}, "WHERE ts < now() - 60000");
-    f("WHERE ts < now() + ?", {"-30"}, "WHERE ts < now() + ?1", "assumed_unit");
+    f("WHERE ts < now() + ?", {"-30"}, "WHERE ts < now() + ?1", "almost_now");
     f("WHERE path = ?", {"it's", true}, "WHERE path = ?1");
-    f("WHERE n < ?", {"", true}, "WHERE n < ?1", "mixed_types");
+    f("WHERE n < ?", {"", true}, "WHERE n < ?1", "not_a_number");
     f("WHERE n < ?", {"x", true}, "WHERE n < ?1", "not_a_number");
     f("WHERE n = ? OR n > 1", {"x", true}, "WHERE n = ?1 OR n > 1", "unequal_to_numbers");
     f("WHERE n <> ?", {"x", true}, "WHERE n <> ?1", "unequal_to_numbers");
