@@ -57,14 +57,12 @@ bool has_same_parameters(const std::string& first, const std::string& second) {
     return these && those && std::ranges::equal(these.value(), those.value(), is_same);
 }
 
-Warnings type_doubts(SqlCheck& check, const sql::BoundSql& text, SqlUse use = SqlUse::definition) {
+Warnings type_doubts(SqlCheck& check, const sql::BoundSql& text) {
     Warnings doubts;
     const sql::FindShape find = [&check](std::string_view name) { return check.relations.find(name); };
     for (const sql::ScriptStatement& statement : sql::statements_of(text.sql))
-        if (const auto query = sql::rewrite_query(query_as_it_runs(statement.text, text.has_old_rules), find)) {
+        if (const auto query = sql::rewrite_query(query_as_it_runs(statement.text, text.has_old_rules), find))
             add_all(doubts, query.value().warnings);
-            if (use == SqlUse::change) add_all(doubts, query.value().doubts_in_change);
-        }
     return doubts;
 }
 
@@ -81,14 +79,13 @@ Status check_no_schema(SqlCheck& check, const sql::BoundSql& text, const std::st
 }
 
 // Returns the doubts of the CHECKs of a saved query's parameters.
-Result<Warnings> doubts_of_checks(SqlCheck& check, const std::string& parameters, SqlUse use = SqlUse::definition) {
+Result<Warnings> doubts_of_checks(SqlCheck& check, const std::string& parameters) {
     const std::vector<apply::DeclaredParameter> declared = TRY(apply::declared_parameters(parameters));
     Warnings doubts;
     for (const apply::DeclaredParameter& one : declared) {
         for (const std::string& condition : one.checks) {
             const std::string query = TRY(apply::with_lists_read("SELECT " + condition, declared));
-            for (const Warning& doubt :
-                 type_doubts(check, {apply::with_numbered_parameters(query, declared, true)}, use))
+            for (const Warning& doubt : type_doubts(check, {apply::with_numbered_parameters(query, declared, true)}))
                 doubts.emplace_back(doubt.code, concat("CHECK (", condition, "): ", doubt.text));
         }
     }
@@ -126,7 +123,7 @@ Status check_new_texts(const Context& context, const apply::StoredSql& object) {
         (old && has_same_parameters(old->body[parameters], object.body[parameters])))
         return {};
     // A CHECK guards what a token may read, so it has the rules of a change. Saving reports any other error.
-    const Result<Warnings> of_checks = doubts_of_checks(check, object.body[parameters], SqlUse::change);
+    const Result<Warnings> of_checks = doubts_of_checks(check, object.body[parameters]);
     return of_checks ? refuse_doubts(SqlUse::change, of_checks.value(), nothing_changed) : Status();
 }
 

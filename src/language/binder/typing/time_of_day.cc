@@ -2,7 +2,6 @@
 
 #include "base/semantics_rules.h"
 #include "binder/typing/inference.h"
-#include "binder/typing/units.h"
 #include "record/subtypes.h"
 #include "record/time_math.h"
 
@@ -50,18 +49,20 @@ class TimesOfDay {
         const std::vector<Term> terms = terms_of(node);
         int added = 0;  // less those that are taken away
         Node* first = nullptr;
-        bool has_day = false;
+        bool has_day = false, has_number = false;
         for (const Term& term : terms) {
             const TypeSet type = term.value->type;
             has_day = has_day || type.measure() >= Measure::date || type.has(of::microseconds);
+            has_number = has_number || type.measure() == Measure::number;
             if (!is_time_of_day(term.value)) continue;
             added += term.is_taken ? -1 : 1;
             if (first == nullptr && !term.is_taken) first = term.value;
         }
         if (std::ranges::none_of(terms, is_time_of_day, &Term::value)) return;
         if (adds_time_to_date(node)) local_times_.insert(&node);
-        for (const Term& term : terms)
-            if (term.value->type.measure() == Measure::number) check_added_number(typed_, *term.value, false);
+        if (has_number)
+            typed_.warn(WarningCode::assumed_unit,
+                        "a number beside a time of day is milliseconds; give it a unit, as in INTERVAL '2 hours'");
         Node* start = nullptr;
         if (added == 1 && !has_day) {  // it stays text, and so keeps its microseconds
             start = typed_.detach(*first);

@@ -58,7 +58,7 @@ class BareNumber {
         else
             append_real(text, product_);
         return concat("a number ", what, " is milliseconds, and so is ", text, "; give it a unit, as in INTERVAL '",
-                      text, counts_seconds() ? " seconds'" : " days'", " or ", text,
+                      text, is_multiple(product_, 60) ? " seconds'" : " days'", " or ", text,
                       product_ == std::floor(product_) ? "ms" : " * 1ms");
     }
 
@@ -72,6 +72,15 @@ bool is_now(const Term& term) {
     return bare(*term.value).calls({"now", "ago"});
 }
 
+void check_added_number(TypedTree& typed, Node& number, bool is_from_now) {
+    const BareNumber added(number);
+    std::string doubt = added.doubt("added to or subtracted from a time");
+    if (is_from_now && added.is_below_a_second()) return typed.warn(WarningCode::almost_now, std::move(doubt));
+    if (added.counts_seconds()) return typed.warn(WarningCode::assumed_unit, std::move(doubt));
+    if (added.is_odd()) return typed.warn(WarningCode::bare_number, std::move(doubt));
+    typed.warn_in_change(WarningCode::bare_number, std::move(doubt));
+}
+
 }  // namespace
 
 void check_time_sum(TypedTree& typed, const std::vector<Term>& terms) {
@@ -83,15 +92,6 @@ void check_time_sum(TypedTree& typed, const std::vector<Term>& terms) {
         if (type.is(of::number | of::decimal | of::text | of::json | of::any) && !type.has(of::days | of::scaled))
             check_added_number(typed, *term.value, is_from_now);
     }
-}
-
-void check_added_number(TypedTree& typed, Node& number, bool is_from_now) {
-    const BareNumber added(number);
-    std::string doubt = added.doubt("added to or subtracted from a time");
-    if (is_from_now && added.is_below_a_second()) return typed.warn(WarningCode::almost_now, std::move(doubt));
-    if (added.counts_seconds()) return typed.warn(WarningCode::assumed_unit, std::move(doubt));
-    if (added.is_odd()) return typed.warn(WarningCode::bare_number, std::move(doubt));
-    typed.warn_in_change(WarningCode::bare_number, std::move(doubt));
 }
 
 // `b - a > 250` is right. But `now() - ts > 30` is the same mistake as `ts < now() - 30`.

@@ -10,8 +10,6 @@ namespace weir::sql::binder {
 
 // For a sum that gives a TIMESTAMP, before its terms are converted.
 void check_time_sum(TypedTree& typed, const std::vector<Term>& terms);
-// For one number that is added to a time or subtracted from it. `is_from_now`: that time is now() or ago().
-void check_added_number(TypedTree& typed, Node& number, bool is_from_now);
 // For the values in one column of a comparison.
 void check_compared_lengths(TypedTree& typed, const Nodes& values);
 
