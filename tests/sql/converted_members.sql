@@ -34,9 +34,9 @@ SELECT j.payload -> '$.message' ->> 'status' AS query, p.status AS flow FROM job
 
 -- UNION compares a member as it came.
 SELECT count(*) AS n FROM (SELECT ended FROM jobs WHERE id = 1 UNION SELECT TIMESTAMP '2026-03-01 01:00:00');
---> warning: has a member and a TIMESTAMP
+--> error: has a member and a TIMESTAMP
 SELECT t, count(*) FROM (SELECT ended AS t FROM jobs UNION ALL SELECT TIMESTAMP '2026-03-01 01:00:00') GROUP BY t;
---> warning: column 1 of UNION ALL has a member and a TIMESTAMP
+--> error: column 1 of UNION ALL has a member and a TIMESTAMP
 SELECT count(*) AS n
   FROM (SELECT CAST(ended AS TIMESTAMP) FROM jobs WHERE id = 1 UNION SELECT TIMESTAMP '2026-03-01 01:00:00');
 --> no warnings
@@ -45,9 +45,7 @@ SELECT count(*) AS n
 
 -- NATURAL JOIN compares only columns.
 SELECT count(*) AS n FROM jobs NATURAL JOIN (SELECT 1 AS id);
---> warning: NATURAL JOIN does not compare members
---> n
---> 3
+--> error: NATURAL JOIN does not compare members
 
 -- Flows compute the same, and an older one keeps its rules.
 CREATE STREAM statuses AS SELECT id, message ->> 'status' AS status FROM jobs;

@@ -1,12 +1,12 @@
--- A list in a view has the order of its own ORDER BY, and says so where a query would take that of a subquery.
+-- A list in a view has the order of its own ORDER BY, and is refused without one where a query would take that of a subquery.
 CREATE TABLE scores (name TEXT PRIMARY KEY, n INTEGER);
 INSERT INTO scores VALUES ('a', 1), ('b', 2), ('c', 4), ('d', 3);
 CREATE MATERIALIZED VIEW by_key AS
   SELECT string_agg(name, ',') AS names FROM (SELECT name FROM scores ORDER BY n DESC LIMIT 3);
---> warning: string_agg(name, ',' ORDER BY ...)
+--> error: string_agg(name, ',' ORDER BY ...)
 CREATE MATERIALIZED VIEW joined AS WITH best AS (SELECT name FROM scores ORDER BY n DESC LIMIT 3)
   SELECT json_agg(s.n) AS points FROM scores s JOIN best USING (name);
---> warning: does not keep the order
+--> error: does not keep the order
 CREATE MATERIALIZED VIEW best AS
   SELECT string_agg(name, ',' ORDER BY n DESC) AS names, json_agg(json_object(name, n) ORDER BY n) AS points
   FROM (SELECT * FROM scores ORDER BY n DESC LIMIT 3);

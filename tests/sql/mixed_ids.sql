@@ -29,7 +29,9 @@ SELECT q FROM older;
 CREATE MATERIALIZED VIEW by_id AS SELECT j ->> 'c' AS c, count(*) AS n FROM o GROUP BY 1;
 CREATE STREAM visits (id INTEGER);
 CREATE STREAM enriched AS SELECT id, n FROM visits JOIN by_id ON c = id;
---> warning: 3 and '3' are two keys
+--> error: 3 and '3' are two keys
+CREATE MATERIALIZED VIEW by_number AS SELECT CAST(j ->> 'c' AS INTEGER) AS c, count(*) AS n FROM o GROUP BY 1;
+CREATE STREAM enriched AS SELECT id, n FROM visits JOIN by_number ON c = id;
 
 -- A fraction from JSON equals itself, and a computed number meets a TEXT column as it does in a query.
 INSERT INTO o VALUES ('{"c":1.5,"q":3}');

@@ -50,19 +50,15 @@ RUN QUERY found (q = 'more.day:>1995');
 --> 6
 --> no warnings
 
--- SQL compares the text.
+-- SQL would compare the text.
 SELECT count(*) AS n FROM flights WHERE day <= '1995-03';
---> n
---> 2
---> warning: write x < '1995-04-01'
+--> error: write x < '1995-04-01'
 SELECT count(*) AS n FROM flights WHERE '1995' < day;
---> n
---> 5
---> warning: write x >= '1996-01-01'
+--> error: write x >= '1996-01-01'
 SELECT count(*) AS n FROM flights WHERE day BETWEEN '1995-01' AND '1995-12';
---> warning: write x < '1996-01-01'
+--> error: write x < '1996-01-01'
 SELECT count(*) AS n FROM flights WHERE day = '1995';
---> warning: write x >= '1995-01-01' AND x < '1996-01-01'
+--> error: write x >= '1995-01-01' AND x < '1996-01-01'
 SELECT count(*) AS n FROM flights WHERE day >= '1995' AND day < '1995-04' AND day BETWEEN '1995' AND '1995-03-31';
 --> n
 --> 3

@@ -92,7 +92,7 @@ DELETE FROM base WHERE true;
 --> error: ids is protected
 ALTER TABLE base RENAME COLUMN id TO number;
 CREATE STREAM aliased AS SELECT k FROM e PROTECTED;
---> warning: PROTECTED is only a name here
+--> error: PROTECTED is only a name here
 SELECT name, kind FROM sys.protected ORDER BY name;
 --> name   | kind
 --> copied | stream

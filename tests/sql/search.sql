@@ -113,9 +113,7 @@ RUN QUERY narrow (q = 'cart level:error');
 --> n
 --> 1
 RUN QUERY narrow (q = '404 OR code:404 OR res.statusCode:* OR _value:* OR more.ip:*');
---> n
---> 0
---> warning: is not among the searched columns
+--> error: is not among the searched columns
 
 CREATE TABLE owners (n INTEGER PRIMARY KEY, name TEXT);
 INSERT INTO owners VALUES (1, 'Ada'), (2, 'Bo');

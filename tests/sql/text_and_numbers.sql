@@ -1,12 +1,13 @@
--- Whether the text '007' equals the number 7 depends on the form. Programs rely on each answer, so a join or an IN
--- between the two keeps its answer, and is a doubt.
+-- Whether the text '007' equals the number 7 would depend on the form, so a join or an IN between the two is refused.
 CREATE TABLE codes (k TEXT PRIMARY KEY);
 CREATE TABLE numbers (n INTEGER PRIMARY KEY);
 CREATE STREAM visits (n INTEGER);
 CREATE STREAM joined AS SELECT k FROM visits JOIN codes ON k = n;
---> warning: TEXT is matched with a number
+--> error: TEXT is matched with a number
 CREATE MATERIALIZED VIEW paired AS SELECT k FROM codes JOIN numbers ON k = n;
---> warning: TEXT is matched with a number
+--> error: TEXT is matched with a number
+CREATE STREAM joined AS SELECT k FROM visits JOIN codes ON k = CAST(n AS TEXT);
+CREATE MATERIALIZED VIEW paired AS SELECT k FROM codes JOIN numbers ON CAST(k AS INTEGER) = n;
 INSERT INTO codes VALUES ('007');
 INSERT INTO numbers VALUES (7);
 INSERT INTO visits VALUES (7);
@@ -14,25 +15,15 @@ SELECT (SELECT count(*) FROM joined) AS stream, (SELECT count(*) FROM paired) AS
 --> stream | view
 --> 0      | 1
 SELECT count(*) AS found FROM codes JOIN numbers ON k = n;
---> warning: TEXT is matched with a number
---> found
---> 1
+--> error: TEXT is matched with a number
 SELECT count(*) AS found FROM codes JOIN (SELECT n AS k FROM numbers) USING (k);
---> warning: TEXT is matched with a number
---> found
---> 1
+--> error: TEXT is matched with a number
 SELECT count(*) AS found FROM codes WHERE k IN (SELECT n FROM numbers);
---> warning: TEXT is matched with a number
---> found
---> 1
+--> error: TEXT is matched with a number
 SELECT count(*) AS found FROM codes WHERE EXISTS (SELECT 1 FROM numbers WHERE n = k);
---> warning: TEXT is matched with a number
---> found
---> 1
+--> error: TEXT is matched with a number
 SELECT count(*) AS found FROM codes WHERE k = (SELECT max(n) FROM numbers);
---> warning: TEXT is matched with a number
---> found
---> 0
+--> error: TEXT is matched with a number
 SELECT k = 7 AS equal, k IN (7, 8) AS listed, k >= 7 AS ordered, CAST(k AS INTEGER) = n AS converted FROM codes, numbers;
 --> no warnings
 --> equal | listed | ordered | converted

@@ -2,13 +2,13 @@
 CREATE TABLE users (id INTEGER PRIMARY KEY, email TEXT, credit DECIMAL(6, 2), doc JSON);
 INSERT INTO users VALUES (1, 'a@x', 1, '{"a":1}'), (2, 'b@x', 2, '{"a":1}'), (3, 'c@x', 3, '{"a":1}'), (4, 'd@x', 4, NULL);
 
--- A word beside a number is refused only where it could match more rows.
+-- A word beside a number is refused.
 DELETE FROM users WHERE id = 'a@x' OR email = 'a@x';
---> changed: 1
---> warning: not a number
+--> error: not a number
 DELETE FROM users AS u USING users AS o WHERE o.id = u.id AND (o.id IN ('d@x', 9) OR o.email = 'd@x');
---> changed: 1
---> warning: not a number
+--> error: not a number
+DELETE FROM users WHERE CAST(id AS TEXT) = 'a@x' OR email IN ('a@x', 'd@x');
+--> changed: 2
 DELETE FROM users WHERE NOT (id = 'a@x');
 --> error: not a number
 DELETE FROM users WHERE id NOT IN ('a@x');
@@ -29,7 +29,7 @@ UPDATE users SET doc = json_patch(doc, '{"b":2}') WHERE id = 3;
 SELECT '[' || doc || ']' AS list, id + '1' AS n FROM users WHERE id = 3;
 --> no warnings
 SELECT id + '1,200.50' AS n FROM users;
---> warning: text that is not a number
+--> error: text that is not a number
 
 SELECT TRY_CAST(email AS INTEGER) AS a, TRY_CAST(email AS REAL) AS b, TRY_CAST(email AS DECIMAL(4, 1)) AS c,
        TRY_CAST(email AS BOOLEAN) AS d, TRY_CAST(email AS DATE) AS e, TRY_CAST(email AS TIMESTAMP) AS f,
@@ -73,7 +73,7 @@ SELECT histogram_quantile(0.9, n) FROM "order";
 CREATE STREAM raw (payload JSON FROM '$');
 INSERT INTO raw VALUES ('{"amount": 1, "event_time": "2026-03-01T10:00:00Z", "value": 1, "attributes": {"le": "1"}}');
 SELECT payload ->> '$.attributes.le' AS le, histogram_percentile(0.5) AS p FROM raw WHERE amount > 1 GROUP BY 1;
---> warning: leave le out of GROUP BY
+--> error: leave le out of GROUP BY
 CREATE MATERIALIZED VIEW misspelt AS SELECT sum(amout) AS n FROM raw;
 CREATE STREAM copied AS SELECT amout AS n FROM raw;
 CREATE MATERIALIZED VIEW optional AS SELECT sum(payload ->> '$.tip') AS n, sum(amount) AS m FROM raw;

@@ -9,7 +9,9 @@ from support.stored_sql import Keyed, answer_of, read, token_for
 
 UNCHANGED = [[1, "Ann", 1], [2, "ann", 2], [3, "7", 3]]
 CAST = "UPDATE users SET n = CAST(name AS INTEGER)"
-VIEW = "CREATE VIEW v AS SELECT id FROM users WHERE 1 < n < 3"
+# These have a doubt that is only a warning.
+UPDATE = "UPDATE users SET n = 0 WHERE n <> ''"
+VIEW = "CREATE VIEW v AS SELECT id FROM users WHERE n <> ''"
 
 
 def fill(server):
@@ -62,11 +64,10 @@ def test_a_failed_insert_says_what_it_has_stored():
         fill(server)
         said = failure(session, "INSERT INTO numbers SELECT (CASE WHEN v = 10500 THEN 'x' ELSE '1' END)::int "
                                 "FROM generate_series(1, 11000) AS g(v)")
-        assert "10000 were stored" in said and "DELETE the stored rows" in said and "With careful on" in said, said
-        assert "Nothing was changed" not in said, said
+        assert "Nothing was changed" in said, said
         said = refusal(server, "INSERT INTO numbers VALUES (1) RETURNING abs(-9223372036854775807 - n)", 400)
         assert "overflow" in said and "stored" not in said, said
-        assert server.sql("SELECT count(*) FROM numbers") == [[10000]]
+        assert server.sql("SELECT count(*) FROM numbers") == [[0]]
 
 
 def test_a_change_may_read_an_outer_column_with_a_quote_in_its_name():
@@ -90,19 +91,17 @@ def test_changes_refuse_only_literals_that_no_numeric_column_reads():
         assert server.sql("UPDATE prices SET r = 7 WHERE id <> ''") == [[1]]
 
 
-def test_careful_refuses_doubts_about_types_and_assignments():
+def test_doubts_about_types_and_assignments_are_refused_without_careful():
     with PostgresServer() as server, connect(server.postgres) as session:
         fill(server)
         server.sql("CREATE TABLE people (id INTEGER PRIMARY KEY, n INTEGER, born DATE)")
         server.sql("INSERT INTO people VALUES (1, 1, NULL)")
-        session.execute("SET weir.careful = on")
         for statement in ("DELETE FROM users WHERE id = 3 OR 4", "UPDATE users SET n = 0 WHERE name = id",
                           "UPDATE people SET n = born", "INSERT INTO numbers SELECT born FROM people",
                           "INSERT INTO numbers VALUES (DATE '2026-01-01' * 2)",
                           "INSERT INTO numbers SELECT n FROM users WHERE seen > ago('6M')",
                           "CREATE STREAM v AS SELECT n FROM numbers WHERE n = 3 OR 4"):
-            status, _, body = server.sql_answer(statement, careful=True)
-            assert status == 400 and b"because careful is on" in body, (statement, body)
+            assert refusal(server, statement, 400).endswith("Nothing was changed"), statement
             failure(session, statement)
         assert users(server) == UNCHANGED and server.sql("SELECT * FROM numbers") == []
         assert server.sql("SELECT n FROM people") == [[1]] and server.sql_answer("SELECT * FROM v")[0] != 200
@@ -112,15 +111,14 @@ def test_careful_refuses_every_doubt_before_anything_changes():
     with PostgresServer() as server, connect(server.postgres) as session:
         fill(server)
         server.post("clicks", '{"user": "ann"}')
-        for statement in (CAST, VIEW, "DELETE FROM users WHERE 1 < n < 3", "INSERT INTO numbers VALUES (1 < 2 < 3)",
-                          "INSERT INTO numbers SELECT CAST(iif(value < 30000, '1', 'x') AS INTEGER) "
-                          "FROM generate_series(1, 30000)",
-                          "CREATE MATERIALIZED VIEW v AS SELECT usr, count(*) AS n FROM clicks GROUP BY usr",
-                          "CREATE QUERY q AS SELECT 'x' AS user FROM clicks WHERE user = 'ann'"):
+        for statement in (UPDATE, VIEW, "DELETE FROM users WHERE n <> ''",
+                          "INSERT INTO numbers SELECT n FROM users WHERE n <> ''",
+                          "CREATE MATERIALIZED VIEW v AS SELECT plan, count(*) AS n FROM clicks GROUP BY plan",
+                          "CREATE QUERY q AS SELECT id FROM users WHERE seen + 7 > now()"):
             status, _, body = server.sql_answer(statement, careful=True)
             assert status == 400 and "because careful is on" in json.loads(body)["detail"], (statement, body)
-        assert b"because careful is on" in server.cli("sql", "--careful", CAST).stderr
-        assert answer_of(server.sql_answer("SELECT 1 < 2 < 3", careful=True))["warnings"]
+        assert b"because careful is on" in server.cli("sql", "--careful", UPDATE).stderr
+        assert answer_of(server.sql_answer("SELECT 1 <> ''", careful=True))["warnings"]
         session.execute("SET weir.careful = on")
         assert "has none in PostgreSQL" in failure(session, "DELETE FROM users WHERE name LIKE 'Ann%' AND seen < 1d")
         assert users(server) == UNCHANGED and server.sql("SELECT * FROM numbers") == []
@@ -132,16 +130,16 @@ def test_careful_refuses_every_doubt_before_anything_changes():
 def test_careful_as_a_setting_and_for_a_key():
     with PostgresServer(env={"WEIR_CAREFUL": "true"}) as server, connect(server.postgres) as session:
         fill(server)
-        assert "careful" in refusal(server, CAST, 400)
+        assert "careful" in refusal(server, UPDATE, 400)
         assert session.execute("SHOW weir.careful").fetchall() == [("on",)]
-        assert server.sql(CAST, careful=False) == [[3]]
+        assert server.sql(UPDATE, careful=False) == [[3]]
     with Keyed() as server:
         fill(server)
         key = answer_of(server.request("POST", "/v1/keys/app?role=writer&careful=true"))["key"]
         bearer = {"Authorization": "Bearer " + key}
         assert server.sql("SELECT name FROM sys.keys WHERE careful") == [["app"]]
-        assert server.request("POST", "/v1/sql", CAST, bearer)[0] == 400 and users(server) == UNCHANGED
-        server.sql("CREATE QUERY q AS SELECT name AS page FROM users WHERE name = :owner AND 0 < n < 3")
+        assert server.request("POST", "/v1/sql", UPDATE, bearer)[0] == 400 and users(server) == UNCHANGED
+        server.sql("CREATE QUERY q AS SELECT name AS page FROM users WHERE name = :owner AND n <> ''")
         body = json.dumps({"queries": ["q"], "parameters": {"owner": "ann"}})
         status, _, problem = server.request("POST", "/v1/tokens", body, bearer)
         assert status == 400 and b"because careful is on" in problem, problem

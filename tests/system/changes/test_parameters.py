@@ -23,9 +23,11 @@ def test_parameters_delete_what_their_literals_delete():
                 ("DELETE FROM visits WHERE n < ?", [""], True, (400, []), [2, 3, 4]),
                 ("DELETE FROM visits WHERE n < ?", ["1,000"], False, (400, []), [2, 3, 4]),
                 ("DELETE FROM visits WHERE NOT (n = ?1 OR email = ?1)", ["b"], True, (400, []), [2, 3, 4]),
-                ("DELETE FROM visits WHERE n = ?1 OR email = ?1", ["x"], False, (200, ["not_a_number"]), [2, 3, 4]),
-                (old, ["7200000"], True, (200, []), [3, 4]),
-                (old, [30], False, (200, ["assumed_unit"]), [4])):
+                ("DELETE FROM visits WHERE n = ?1 OR email = ?1", ["x"], False, (200, ["unequal_to_numbers"]), [2, 3, 4]),
+                (old, ["7200000"], False, (400, []), [2, 3, 4]),
+                (old + " * 1ms", ["7200000"], True, (200, []), [3, 4]),
+                (old, [30], False, (400, []), [3, 4]),
+                (old + " * 1ms", [30], True, (200, []), [4])):
             assert answer(server, statement, *values, careful=careful) == want, (statement, values)
             assert [row[0] for row in server.sql("SELECT n FROM visits ORDER BY 1")] == left, (statement, values)
         for quoted in "now() - '30'", "now() - 1s - ('2592000')", "ts + '30'", "current_date - '30'":
@@ -42,15 +44,15 @@ def test_parameters_delete_the_rows_that_version_0_7_deleted():
                 ("c <> ?", "007", [0, 1]), ("c = ?", "030", [0, 1, 2, 3]),
                 ("c = ? AND id IN (0, 3, 4)", True, [0, 1, 2, 4]),
                 ("id + 0 <> ? AND id < 2", "new", [2, 3, 4]), ("id + 0 NOT IN (?, 1)", "new", [1]),
-                ("now() - ? > now() - 1d", "31536000000", [0, 1, 2, 3, 4]))):
+                ("now() - ? * 1ms > now() - 1d", "31536000000", [0, 1, 2, 3, 4]))):
             server.post(f"s{number}", "\n".join(json.dumps({"id": id, "c": c}) for id, c in enumerate(members)))
             status, doubts = answer(server, f"DELETE FROM s{number} WHERE {condition}", value)
-            assert status == 200 and (value is True or doubts == ["not_a_number"] * (value == "new")), condition
+            assert status == 200 and (value is True or doubts == ["unequal_to_numbers"] * (value == "new")), condition
             assert [row[0] for row in server.sql(f"SELECT id FROM s{number} ORDER BY 1")] == left, condition
 
 
 def test_parameters_can_switch_a_comparison_with_a_word_off():
-    fine, doubtful, refused = (200, []), (200, ["not_a_number"]), (400, [])
+    fine, doubtful, refused = (200, []), (200, ["unequal_to_numbers"]), (400, [])
     with Server() as server:
         server.sql("CREATE TABLE t (id INTEGER PRIMARY KEY, n INTEGER, price DECIMAL(6, 2))")
         for condition, values, want, left in (
@@ -90,7 +92,7 @@ def test_parameters_in_ordinary_statements_raise_no_doubt():
                  1, None, False),
                 ("UPDATE t SET paid = search('day:>=2026-03') WHERE id = ?", "1"),
                 ("DELETE FROM t WHERE ts < now() - ? * INTERVAL '1 day'", "36500"),
-                ("DELETE FROM t WHERE ts < now() - ? OR ts < now() - ?", "100 years", "3153600000000")):
+                ("DELETE FROM t WHERE ts < now() - ? OR ts < now() - ? * 1ms", "100 years", "3153600000000")):
             assert answer(server, statement, *values, careful=True) == (200, []), statement
 
 
@@ -103,9 +105,9 @@ def test_parameters_of_saved_queries_work_in_arrays_and_subqueries():
         assert json.loads(server.request("GET", "/v1/queries/listed/rows?p=3")[2])["rows"] == [[1], [3]]
         server.sql("CREATE QUERY among (:p TEXT) AS SELECT id FROM t WHERE id IN (SELECT :p)")
         server.sql("CREATE QUERY in_list (:p TEXT[]) AS SELECT id FROM t WHERE id IN (:p)")
-        for url, codes in ("among/rows?p=2", ["mixed_types"]), ("in_list/rows?p=2", []):
-            found = json.loads(server.request("GET", "/v1/queries/" + url)[2])
-            assert (found["rows"], [code["code"] for code in found.get("warning_codes", ())]) == ([[2]], codes), url
+        assert b"TEXT is matched with a number" in server.request("GET", "/v1/queries/among/rows?p=2")[2]
+        found = json.loads(server.request("GET", "/v1/queries/in_list/rows?p=2")[2])
+        assert (found["rows"], found.get("warnings")) == ([[2]], None)
 
 
 def test_parameters_beside_a_time_keep_the_zone_and_their_meaning_in_any_place():
@@ -121,10 +123,10 @@ def test_parameters_beside_a_time_keep_the_zone_and_their_meaning_in_any_place()
                 "?", "?1"), params=[value] if value else [], time_zone="Europe/Berlin", careful=True)
             assert (status, json.loads(body).get("rows")) == (200, [["01 00:29"]]), (time, body)
         assert answer(server, "DELETE FROM s WHERE ts < now() - coalesce(?, '1 day')", "soon")[0] == 400
-        assert server.sql("SELECT date(ts) - coalesce(?, '1 day'), ts::timestamp(6) - '1000' FROM s", params=[3]) == [
+        assert server.sql("SELECT date(ts) - coalesce(?, '1 day'), ts::timestamp(6) - 1s FROM s", params=[3]) == [
             ["2026-01-28", "2026-01-31T23:29:59.000Z"]]
         assert answer(server, "SELECT ts - greatest('2 days', '10 days') FROM s") == (200, ["unreadable_value"])
-        assert answer(server, "SELECT length + ? FROM s", "1 month") == (200, ["mixed_types"])
+        assert answer(server, "SELECT length + ? FROM s", "1 month") == (400, [])
         assert answer(server, "DELETE FROM s WHERE search('ts:2026-02')") == (200, [])
         assert server.sql("SELECT count(*) FROM s") == [[1]]
         assert answer(server, "DELETE FROM s WHERE search('ts:2026-01')") == (200, [])

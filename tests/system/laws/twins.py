@@ -29,9 +29,7 @@ class Answer:
         said = json.loads(body)
         if status >= 300:
             return Answer(status=status, error=said["detail"])
-        # This doubt shares its code with others that do not depend on a value.
-        warnings = ((warning["class"], "seconds_in_a_value" if text.startswith("rfc3339() takes") else warning["code"])
-                    for text, warning in zip(said.get("warnings", ()), said.get("warning_codes", ())))
+        warnings = ((warning["class"], warning["code"]) for warning in said.get("warning_codes", ()))
         return Answer(tuple(column["name"] for column in said.get("columns", ())), said.get("rows", []),
                       frozenset(warnings))
 

@@ -21,15 +21,14 @@ SINGLE_VALUES = "sql.md", "except those about single values"
 NO_INFINITY = "flows.md", "an infinite number becomes NULL"
 LAST_RUN = "sql.md", "get the doubts of its last run, with the code `doubtful_input`"
 SPELLED_ALIKE = "keys.md", "A parameter equals a text or a JSON member only if both are spelled alike"
-NEEDED_TIMES = "doubts.md", "that is no time fails, or gives NULL with a doubt, only if a row needs its value"
-SMALL_NUMBERS = "doubts.md", "In plain `VALUES` and for a parameter, it is not refused"
-SENT_WORDS = "doubts.md", "So does a parameter in any test for equality"
-SENT_DIGITS = "doubts.md", "Such a literal is an error"
-SENT_TO_MEMBERS = "doubts.md", "`\"03\"` also finds the member 3, and `true` finds no number but 1"
-SHIFTED_BY_PARAMETERS = "doubts.md", "`t.n < n + ?` does not"
+NEEDED_TIMES = "doubts.md", "that is no time fails only if a row needs its value"
+SENT_WORDS = "doubts.md", "It can be NULL in `x = ?`, and a word in `n = ?`"
+SENT_DIGITS = "doubts.md", "subtracted from it, they are a number"
+SENT_TO_MEMBERS = "doubts.md", "`\"03\"` also finds the member 3"
+SHIFTED_BY_PARAMETERS = "doubts.md", "`t.n < n + ?` is not"
 INNER_MEMBERS = "sql.md", "In a subquery that reads an undeclared stream, such a name is a member of that stream"
 EXCEPTIONS = (AS_SENT, TELLS_APART, STORED_TYPES, ROUNDED_SUMS, JOINS_ON_ARRIVAL, EXPIRED_EVENTS, OWN_HASHES,
-              SILENT_NULLS, SINGLE_VALUES, NO_INFINITY, LAST_RUN, SPELLED_ALIKE, NEEDED_TIMES, SMALL_NUMBERS,
+              SILENT_NULLS, SINGLE_VALUES, NO_INFINITY, LAST_RUN, SPELLED_ALIKE, NEEDED_TIMES,
               SENT_WORDS, SENT_DIGITS, SENT_TO_MEMBERS, SHIFTED_BY_PARAMETERS, INNER_MEMBERS)
 
 
@@ -72,8 +71,9 @@ def by_size(cell):
 
 # What a doubt says about the result, by its code. Any other doubt excuses no difference.
 ABOUT_NAMES = {"hidden_member", "outer_name", "outer_result", "self_comparison", "unbound_condition", "unknown_member"}
-ABOUT_ONE_VALUE = {"undefined_order", "several_rows", "ungrouped_column", "seconds_in_a_value"}  # not about which rows
-ABOUT_ANY_RESULT = {"mixed_types", "not_a_number", "unreadable_value", "unmatched_key", "doubtful_input"}
+ABOUT_ONE_VALUE = {"undefined_order", "several_rows", "ungrouped_column", "unlikely_value"}  # not about which rows
+ABOUT_ANY_RESULT = {"mixed_types", "unequal_to_numbers", "unreadable_value", "unmatched_key", "doubtful_input",
+                    "text_order"}
 
 
 @dataclasses.dataclass(frozen=True)
@@ -100,7 +100,7 @@ class Law:
         if len(subject.rows) == len(reference.rows):
             codes |= ABOUT_ONE_VALUE
         if dataclasses.replace(self, cell=roughly).agree(subject, reference):
-            codes |= {"lost_digits"}
+            codes |= {"may_round"}
         return codes & subject.codes("doubt", "incomplete")
 
     def judge(self, subject, reference, names_collide=False):
@@ -118,7 +118,7 @@ class Law:
                 return BROKEN, f"only the reference refuses: {reference.error}"
             return EXCUSED, "a refusal of the reference"
         lost = reference.codes("doubt") - subject.codes("doubt")
-        lost -= {"unreadable_value", "seconds_in_a_value"}  # See SILENT_NULLS and SINGLE_VALUES.
+        lost -= {"unreadable_value", "unlikely_value"}  # See SILENT_NULLS and SINGLE_VALUES.
         if lost and self.keeps_doubts and "doubtful_input" not in doubts:  # See LAST_RUN.
             return BROKEN, f"the subject lacks the warning {', '.join(sorted(lost))}"
         if self.agree(subject, reference):
@@ -142,10 +142,11 @@ class SameAnswer(Law):
             return BROKEN, f"only the subject refuses, or a server fails: {subject.error or reference.error}"
         if subject.error:
             return EXCUSED, "a refusal of both"
-        if reference.error:  # See NEEDED_TIMES, SMALL_NUMBERS, SENT_WORDS and SENT_DIGITS.
-            has_doubt = subject.codes("doubt") & {"assumed_unit", "unreadable_value", "not_a_number"}
+        if reference.error:  # See NEEDED_TIMES, SENT_WORDS and SENT_DIGITS.
+            has_doubt = subject.codes("doubt") & {"bare_number", "unreadable_value", "unequal_to_numbers"}
             is_unused = not subject.rows or counts_nothing(subject) and " a time, such as " in reference.error
-            if has_doubt or is_unused or "digits in quotes are neither" in reference.error:
+            is_of_literal = re.search("digits in quotes are|a comparison with NULL|cannot be cast to", reference.error)
+            if has_doubt or is_unused or is_of_literal:
                 return EXCUSED, "a refusal of the literal"
             return BROKEN, f"only the reference refuses: {reference.error}"
         if not self.agree(subject, reference):

@@ -1,9 +1,9 @@
-"""A name that hides a member warns in every statement, and refuses those that it would make wrong."""
+"""A name that hides a member refuses changes and definitions, and the queries that it would make wrong."""
 import json
 import os
 import tempfile
 
-from support.postgres import PostgresServer, connect, failure, notices_of
+from support.postgres import PostgresServer, connect, failure
 from support.statements import answer_of, refusal, settled
 from support.stored_sql import JSON, Keyed, read, token_for
 from support.targets import becomes
@@ -49,23 +49,21 @@ def test_the_table_of_a_semi_join_does_not_hide_a_doubt_in_a_later_join():
         fill(server)
         first = "SELECT 1 FROM logins l SEMI JOIN copies c ON c.id = l.user_id "
         assert codes_of(server, first + "JOIN users u ON l.id = id") == ["hidden_member"]
-        assert codes_of(server, first + "ANTI JOIN shop s ON id = s.id") == ["self_comparison"]
+        assert codes_of(server, "DESCRIBE " + first + "ANTI JOIN shop s ON id = s.id") == ["self_comparison"]
         assert codes_of(server, "SELECT 1 FROM logins l ANTI JOIN copies c ON l.user_id = id "
                                 "JOIN users u ON u.id = l.id") == ["hidden_member"]
         assert codes_of(server, "SELECT 1 FROM users ANTI JOIN (SELECT email AS bad FROM bounces) b "
                                 "ON bad = 'x'") == ["hidden_member"]
 
 
-def test_doubtful_names_warn_in_queries_and_refuse_changes_and_definitions():
+def test_doubtful_names_refuse_queries_changes_and_definitions():
     with PostgresServer() as server, connect(server.postgres) as session:
         fill(server)
-        notices = notices_of(session)
         for condition, code in REFUSED:
             query = "SELECT id FROM users WHERE " + condition
-            assert code in codes_of(server, query), condition
-            notices.clear()
-            session.execute(query)
-            assert "write users." in str(notices), (condition, notices)
+            assert code in codes_of(server, "DESCRIBE " + query), condition
+            assert "write users." in refusal(server, query, 400), condition
+            assert failure(session, query).startswith("42702"), condition
             for change in ("DELETE FROM users WHERE " + condition, f"DELETE FROM users WHERE {condition} KEEP HISTORY",
                            "UPDATE users SET n = 1 WHERE " + condition, "INSERT INTO copies " + query,
                            "CREATE VIEW v AS " + query, f"CREATE MATERIALIZED VIEW v AS {query} REFRESH EVERY 1h"):
@@ -81,11 +79,12 @@ def test_doubtful_names_that_may_be_meant_only_warn():
         fill(server)
         for statement in ("SELECT id FROM shop, json_each(items) WHERE type = 'order'",
                           "SELECT 'x' AS page FROM stops WHERE page = '/ann'",
-                          "SELECT van FROM stops s JOIN vans v ON s.van = v.van",
-                          "CREATE STREAM lines AS SELECT id FROM shop, json_each(items) e",
+                          "SELECT van FROM stops s JOIN vans v ON s.van = v.van"):
+            assert set(codes_of(server, statement)) == {"hidden_member"}, statement
+        for statement in ("CREATE STREAM lines AS SELECT id FROM shop, json_each(items) e",
                           "UPDATE users SET n = 1 WHERE EXISTS (SELECT 1 FROM logins l WHERE l.user_id = id)",
                           "DELETE FROM users USING logins l WHERE l.user_id = users.id AND id = 5"):
-            assert set(codes_of(server, statement)) == {"hidden_member"}, statement
+            assert "is ambiguous" in refusal(server, statement, 400), statement
         warning = answer_of(server, "SELECT e.value, id FROM shop, json_each(items) e")[1][0]
         assert "write shop.payload ->> 'id'" in warning and "write e.id" in warning, warning
         for statement in ("SELECT carrier, page FROM stops s JOIN vans v ON s.van = v.van",
@@ -114,9 +113,14 @@ def test_doubtful_names_say_whether_a_flow_reads_the_alias_or_the_member():
              ("MATERIALIZED VIEW", count + "JOIN vans v ON v.carrier = owner WHERE page = 'bob' GROUP BY owner", alias,
               ["bob"]))
     with PostgresServer() as server:
-        fill(server)
-        for number, (kind, select, meaning, _) in enumerate(flows):
-            assert meaning in str(answer_of(server, f"CREATE {kind} f{number} AS {select}")[1]), select
+        server.sql("CREATE STREAM stops (payload JSON FROM '$')")
+        server.sql(TABLES[2])
+        server.sql(TABLES[3])
+        for number, (kind, select, _, _) in enumerate(flows):  # no event has the member yet
+            server.sql(f"CREATE {kind} f{number} AS {select}")
+        server.post("stops", "\n".join(map(json.dumps, EVENTS["stops"])))
+        for kind, select, meaning, _ in flows:
+            assert meaning in refusal(server, f"CREATE {kind} again AS {select}", 400), select
         settled(server)
         for number, (_, select, _, pages) in enumerate(flows):
             becomes(lambda: [row[0] for row in server.sql(f"SELECT page FROM f{number} ORDER BY 1")], pages, select)
@@ -140,9 +144,9 @@ def test_doubtful_names_do_not_let_a_token_see_other_customers():
         server.post("stops", "\n".join(map(json.dumps, EVENTS["stops"])))
         assert "with itself" in refusal(server, "CREATE QUERY q AS " + alias, 400)
         for join in ("JOIN vans f ON coalesce(van, page) = f.van", "NATURAL JOIN vans f"):
-            saved = answer_of(server, f"CREATE OR REPLACE QUERY q AS SELECT page FROM stops {join} WHERE carrier = :o")
-            assert "read other customers' rows" in str(saved[1]), saved
-        assert "refused" in read(server, "/v1/queries/early/rows", token_for(server, queries=["early"]))
+            said = refusal(server, f"CREATE QUERY q AS SELECT page FROM stops {join} WHERE carrier = :o", 400)
+            assert "read other customers' rows" in said, said
+        assert "failed" in read(server, "/v1/queries/early/rows", token_for(server, queries=["early"]))
 
         server.sql("INSERT INTO vans VALUES ('v1', 'ann')")
         later = ("CREATE OR REPLACE QUERY later AS SELECT '/ann' AS page FROM vans WHERE EXISTS "

@@ -7,11 +7,13 @@ from typing import Any
 
 from support import harness
 from support.postgres import PostgresServer, connect
+from support.statements import refusal
 from support.stored_sql import Keyed, answer_of, read, run, token_for
 
 STREAM = "CREATE STREAM s (k TEXT, n INTEGER, d DATE, ts TIMESTAMP, EVENT TIME ts)"
-DOUBTFUL = ["d + d > 0", "ts > ts - 30", "n = 3 OR 4", "ts > ts - INTERVAL '6M'", "k = n", "CAST(d AS INTEGER) > 0",
-            "k ->> 'at' < '30 days'"]
+DOUBTFUL = ["ts > ts - 30", "n <> ''"]
+REFUSED = ["d + d > 0", "ts > ts - 3600", "n = 3 OR 4", "ts > ts - INTERVAL '6M'", "k = n", "CAST(d AS INTEGER) > 0",
+           "k ->> 'at' < '30 days'"]
 DEFINITIONS = [
     "MATERIALIZED VIEW {0} AS SELECT k, count(*) AS c FROM s WHERE {1} GROUP BY k",
     "MATERIALIZED VIEW {0} AS SELECT window_start, window_end, count(*) FROM TUMBLE(s, 1h) WHERE {1} GROUP BY 1, 2",
@@ -43,19 +45,33 @@ def test_doubts_of_a_definition_are_those_of_its_query() -> None:
                 assert len(said) == len(want) and all(map(str.endswith, said, want)), (kind, said)
 
 
+def test_doubts_that_refuse_a_query_refuse_its_definitions() -> None:
+    with harness.Server() as server:
+        server.sql(STREAM)
+        for condition in REFUSED:
+            want = refusal(server, f"SELECT k FROM s WHERE {condition}", 400)
+            saved = [kind + " {0} AS SELECT k FROM s WHERE {1}" for kind in ("VIEW", "QUERY", "ALERT")]
+            for form in DEFINITIONS + saved:
+                assert want in refusal(server, "CREATE " + form.format("v", condition), 400), (form, condition)
+        assert server.sql("SHOW TABLES") == [["s", "stream"]]
+
+
 def test_doubts_of_hidden_members_stay_in_sys_views() -> None:
     with harness.Server() as server:
-        assert server.post("raw", '{"page": "/a", "user": 1, "email": "a@x"}')[0] == 200
+        assert server.post("raw", '{"page": "/a", "user": 1}')[0] == 200
         server.sql("CREATE TABLE users (id INTEGER PRIMARY KEY, email TEXT, plan TEXT)")
         joined = "FROM raw JOIN users u ON u.id = user"
-        for name, kind, query, count in (
-                ("b", "STREAM", f"SELECT page, email {joined}", 1),
-                ("c", "MATERIALIZED VIEW", f"SELECT email, count(*) {joined} GROUP BY 1", 1),
-                ("d", "STREAM", f"SELECT page, plan {joined}", 0),
-                ("e", "MATERIALIZED VIEW", "SELECT lower(page) AS page, count(*) FROM raw GROUP BY page", 0)):
-            said = doubts(server, f"CREATE {kind} {name} AS {query}")
+        flows = (("b", "STREAM", f"SELECT page, email {joined}", 1),
+                 ("c", "MATERIALIZED VIEW", f"SELECT email, count(*) {joined} GROUP BY 1", 1),
+                 ("d", "STREAM", f"SELECT page, plan {joined}", 0),
+                 ("e", "MATERIALIZED VIEW", "SELECT lower(page) AS page, count(*) FROM raw GROUP BY page", 0))
+        for name, kind, query, _ in flows:
+            assert doubts(server, f"CREATE {kind} {name} AS {query}") == [], name
+        assert server.post("raw", '{"page": "/a", "user": 1, "email": "a@x"}')[0] == 200
+        for name, kind, query, count in flows:
             [[kept]] = server.sql(f"SELECT doubts FROM sys.views WHERE name = '{name}'")
-            assert len(said) == count and said == (kept or "").splitlines(), (name, said, kept)
+            assert len((kept or "").splitlines()) == count, (name, kept)
+            assert not count or kept in refusal(server, f"CREATE {kind} again AS {query}", 400), name
 
 
 def test_doubts_of_unknown_members_reach_the_author_of_a_saved_query() -> None:
@@ -69,13 +85,11 @@ def test_doubts_of_unknown_members_reach_the_author_of_a_saved_query() -> None:
         assert doubts(server, create.format("v.user_id = id")) == []
 
 
-def test_doubts_of_a_parameter_check_only_warn() -> None:
+def test_doubts_of_a_parameter_check_refuse_its_query() -> None:
     with Keyed() as server:
         for declared in ":p TIMESTAMP CHECK (:p < ago('6M'))", ":p DATE CHECK (:p + :p > 0)":
             create = f"CREATE OR REPLACE QUERY q ({declared}) AS SELECT 'x' AS page WHERE :p IS NOT NULL"
-            assert server.sql_answer(create, careful=True)[0] == 400
-            assert [text[:7] for text in doubts(server, create)] == ["CHECK ("], declared
-            assert read(server, "/v1/queries/q/rows?p=2020-01-01") == [["x"]]
+            assert refusal(server, create, 400).startswith("CHECK ("), declared
         assert server.sql_answer("CREATE QUERY r (:p TIMESTAMP CHECK (:p > now() - 30)) AS SELECT :p")[0] == 400
 
 
@@ -115,27 +129,30 @@ def test_doubts_of_stored_sql_whose_column_was_created_again() -> None:
 def test_doubts_are_shown_by_apply_and_test() -> None:
     with harness.Server() as server, tempfile.TemporaryDirectory() as folder:
         pipeline, test = Path(folder, "pipeline.sql"), Path(folder, "one.sql")
-        pipeline.write_text(f"{STREAM};\nCREATE STREAM twice AS SELECT d + d AS x FROM s;\n")
-        test.write_text("CREATE VIEW v AS SELECT -d AS x FROM s;\nSELECT * FROM twice;\n--> no rows\n")
+        pipeline.write_text(f"{STREAM};\nCREATE STREAM twice AS SELECT ts + 7 AS x FROM s;\n")
+        test.write_text("CREATE VIEW v AS SELECT n <> '' AS x FROM s;\nSELECT * FROM twice;\n--> no rows\n")
         for _ in "created", "unchanged":
             done = server.cli("apply", str(pipeline))
-            assert done.returncode == 0 and str(done.stderr).count("warning: twice: + does not take a DATE") == 1, done
+            assert done.returncode == 0 and str(done.stderr).count("warning: twice: a number added to") == 1, done
         plan = answer_of(server.request("POST", "/v1/plan", pipeline.read_bytes(), {"Content-Type": "text/plain"}))
         codes = {step["name"]: step.get("doubt_codes") for step in plan["steps"]}
-        assert codes == {"s": None, "twice": [{"code": "mixed_types", "class": "doubt"}]}, plan
+        assert codes == {"s": None, "twice": [{"code": "bare_number", "class": "doubt"}]}, plan
         done = subprocess.run([str(harness.WEIR), "test", pipeline, test], capture_output=True, text=True, timeout=120)
-        assert done.returncode == 0 and "pipeline.sql: twice: + does not take" in done.stderr, done
-        assert "one.sql:1: a minus sign does not take a DATE" in done.stderr, done
+        assert done.returncode == 0 and "pipeline.sql: twice: a number added to" in done.stderr, done
+        assert "one.sql:1: a number is compared with text" in done.stderr, done
 
 
 def test_doubts_of_a_saved_query_are_shown_by_a_plan() -> None:
     with harness.Server() as server, tempfile.TemporaryDirectory() as folder:
         pipeline = Path(folder, "pipeline.sql")
-        pipeline.write_text("CREATE TABLE t (id INTEGER PRIMARY KEY); CREATE TABLE u (n INTEGER PRIMARY KEY);\n"
-                            "CREATE QUERY q AS SELECT (SELECT id FROM u) AS x FROM t;\n")
+        pipeline.write_text("CREATE TABLE t (id INTEGER PRIMARY KEY);\n"
+                            "CREATE QUERY q AS SELECT (SELECT id FROM sys.nodes) AS x FROM t;\n")
+        done = server.cli("apply", str(pipeline))
+        assert done.returncode == 6 and b"a subquery selects id" in done.stderr, done
+        pipeline.write_text("CREATE QUERY q AS SELECT 1 AS x WHERE 1 <> '';\n")
         for options, code in (["--dry-run"], 7), ([], 0):
             done = server.cli("apply", *options, str(pipeline))
-            assert done.returncode == code and str(done.stderr).count("a subquery selects id") == 1, done
+            assert done.returncode == code and str(done.stderr).count("that is not a number") == 1, done
 
 
 def test_doubts_parameters_that_are_amounts_compare_as_numbers() -> None:

@@ -160,7 +160,6 @@ def test_errors_and_warnings_name_our_spelling():
         for text, warning in [
             ("SELECT date_trunc('day', ts) AS ts FROM o GROUP BY ts", "GROUP BY 1"),
             ("SELECT id FROM o WHERE ts > now() - 100 * 86400", "milliseconds"),
-            ("SELECT -value FROM json_each('[\"1,200.50\"]')", "'1,200.50'"),
             ("SELECT t AT TIME ZONE 'Asia/Tokyo' FROM (SELECT ts AT TIME ZONE 'Asia/Tokyo' AS t FROM o)",
              "t::timestamp"),
             ("SELECT format('{} of {}', id, name) FROM o", "take %s"),
@@ -176,7 +175,8 @@ def test_errors_and_warnings_name_our_spelling():
             ("SELECT 1 UNION SELECT (2) INTERSECT SELECT 2", "(b INTERSECT c)"),
             ("CREATE ALERT recent AS SELECT id FROM o WHERE ts > now() - 300", "INTERVAL '300 seconds'"),
         ]:
-            assert warning in " ".join(json.loads(server.sql_answer(text)[2])["warnings"]), text
+            assert warning in json.loads(server.sql_answer(text)[2])["detail"], text
+        assert b"'1,200.50'" in server.sql_answer("SELECT -value FROM json_each('[\"1,200.50\"]')")[2]
         for output in ("table", "csv"):
             done = server.cli("sql", "SELECT count(*) FROM o WHERE ts > now() - 3600", "-o", output)
             assert done.returncode == 0 and "INTERVAL '3600 seconds'" in str(done.stderr), done
@@ -313,9 +313,8 @@ def test_everyday_casts_keep_digits_and_doubtful_values_warn():
         text = f"SELECT CAST({big} AS NUMERIC), '{big}'::decimal(20, 0), CAST('7' AS UNSIGNED BIG INT), "
         text += "'7'::unsigned big int, CAST(7 AS VARYING CHARACTER(9)), CAST(7 AS NCHAR(5)), '1.5'::real"
         assert json.loads(server.sql_answer(text)[2])["rows"] == [[big, big, 7, 7, "7", "7", 1.5]]
-        answer = json.loads(server.sql_answer("SELECT '1,5'::real")[2])
-        assert answer["rows"] == [[None]] and "'1,5'" in answer["warnings"][0], answer
-        assert "milliseconds" in json.loads(server.sql_answer("SELECT now() - 1")[2])["warnings"][0]
+        assert "'1,5'" in json.loads(server.sql_answer("SELECT '1,5'::real")[2])["detail"]
+        assert "milliseconds" in json.loads(server.sql_answer("SELECT now() - 1")[2])["detail"]
         for text, rows, warning in [
             ("SELECT abs('ada'), abs('-2'), round(json('{\"x\":\"1,5\"}') ->> 'x')", [[None, 2, None]], "'ada'"),
             ("SELECT rfc3339(1772698500)", [["1970-01-21T12:24:58.500Z"]], "CAST(x AS TIMESTAMP)"),

@@ -31,14 +31,14 @@ def check(server, cases):
         assert shown(server, statement) == rows, (statement, shown(server, statement))
 
 
-def test_a_column_that_is_neither_grouped_nor_aggregated_gets_a_warning():
+def test_a_column_that_is_neither_grouped_nor_aggregated_is_refused():
     with Server() as server:
         run(server, "CREATE STREAM o (cust TEXT, status TEXT, qty INTEGER, ts TIMESTAMP, payload JSON FROM '$')",
             "CREATE TABLE c (id TEXT, name TEXT, PRIMARY KEY (id))")
         send(server, "o", *['{"cust":"a","status":"new","qty":6,"kind":"k"}'] * 2)
         hidden = "SELECT cust, sum(qty) AS qty FROM o GROUP BY cust HAVING qty > 10"
         assert shown(server, hidden) == ["a|12"] and warnings_of(server, hidden) == ""
-        assert shown(server, "SELECT status, count(*) FROM o") == ["new|2"]
+        assert shown(server, "SELECT any_value(status), count(*) FROM o") == ["new|2"]
         for query, name in [
             ("SELECT status, count(*) FROM o", "status"),
             ("SELECT lower(o.status), sum(qty) FROM o GROUP BY cust", "o.status"),
@@ -48,7 +48,7 @@ def test_a_column_that_is_neither_grouped_nor_aggregated_gets_a_warning():
             ("SELECT n FROM (SELECT qty, count(*) AS n FROM o GROUP BY qty / 10)", "qty"),
             ("SELECT status, min(qty), max(qty) FROM o", "status"),
         ]:
-            assert warnings_of(server, query).startswith(f"{name} is neither in GROUP BY nor in an aggregate"), query
+            assert refusal(server, query).startswith(f"{name} is neither in GROUP BY nor in an aggregate"), query
         for query in [
             "SELECT cust, sum(qty) AS total FROM o GROUP BY 1 HAVING total > 10 ORDER BY total + 1",
             "SELECT cust, sum(qty) AS qty FROM o GROUP BY cust HAVING sum(qty) > 10 ORDER BY qty",
@@ -85,7 +85,7 @@ def test_semi_and_anti_joins_filter_in_queries_and_flows():
         ])
         assert "ambiguous" in refusal(server, "SELECT 1 FROM users SEMI JOIN paid ON name = 'x'")
         assert "only LEFT" in refusal(server, "SELECT 1 FROM users RIGHT ANTI JOIN paid ON id = user_id")
-        assert "is an alias" in warnings_of(server, "SELECT 1 FROM users ANY LEFT JOIN paid ON id = user_id")
+        assert "is an alias" in refusal(server, "SELECT 1 FROM users ANY LEFT JOIN paid ON id = user_id")
         assert "SEMANTICS 5" in refusal(server, f"CREATE MATERIALIZED VIEW old AS {unpaid} SEMANTICS 4")
         run(server, f"CREATE MATERIALIZED VIEW unpaid AS {unpaid}", f"CREATE MATERIALIZED VIEW paying AS {paying}",
             "CREATE STREAM strangers AS SELECT * FROM visits ANTI JOIN users ON users.id = visits.id",
@@ -297,9 +297,9 @@ def test_json_is_compared_by_value():
             comes_to(server, "SELECT " + query, [str(rows)])
         server.sql(f"DELETE FROM t WHERE v = {wanted}")
         assert shown(server, "SELECT id FROM t") == ["3", "4", "5"]
-        for create in ["TABLE k (v JSON, PRIMARY KEY (v))", "STREAM d (v JSON, DEDUP KEY (v) WITHIN 1h)"]:
-            assert "as a key it is compared by its text" in warnings_of(server, "CREATE " + create)
-        assert "exact text" in warnings_of(server, "CREATE STREAM by_text AS SELECT s.id FROM s JOIN k ON k.v = s.v")
+        by_text = "as a key it is compared by its text"
+        assert by_text in refusal(server, "CREATE TABLE k (v JSON, PRIMARY KEY (v))")
+        assert by_text in warnings_of(server, "CREATE STREAM d (v JSON, DEDUP KEY (v) WITHIN 1h)")
         assert warnings_of(server, "CREATE TABLE c AS SELECT json_canonical(v) AS v, id FROM s PRIMARY KEY (v)") == ""
 
 

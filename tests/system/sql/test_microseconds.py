@@ -285,7 +285,7 @@ def test_microseconds_survive_insert_and_percentile_disc_and_rounding_warns():
     at = "2023-11-14T22:13:20.000251Z"
     with PostgresServer() as server, connect(server.postgres) as session:
         def warnings(statement, params=""):
-            return str(answer_to(server, statement, params).get("warnings"))
+            return str(answer_to(server, "DESCRIBE " + statement, params).get("warnings"))
 
         server.sql("CREATE STREAM s (n INTEGER, at TIMESTAMP(6), long DECIMAL(30, 2), short DECIMAL(12, 2))")
         server.sql("CREATE MATERIALIZED VIEW v AS SELECT percentile_disc(at, 0.5) AS p FROM s")

@@ -83,15 +83,18 @@ def test_operand_types_that_postgres_refuses_are_documented_or_doubted() -> None
         for form, a, b in operations():
             statement = form.format(a, b) if form == ASSIGNMENT else f"SELECT {form.format(a, b)} FROM v"
             status, _, body = server.sql_answer(statement)
-            doubts = [one["code"] for one in json.loads(body).get("warning_codes", []) if one["class"] == "doubt"]
+            # DESCRIBE names the doubts that refuse a query.
+            said = body if status == 200 or form == ASSIGNMENT else server.sql_answer("DESCRIBE " + statement)[2]
+            doubts = [one["code"] for one in json.loads(said).get("warning_codes", []) if one["class"] == "doubt"]
             if form == ASSIGNMENT and status == 200:
                 server.sql(f"INSERT OR REPLACE INTO v VALUES (1, {row})")
             if not is_refused(session, statement):
                 # PostgreSQL also joins bytes with any text, and writes them into a text column in hexadecimal.
-                if "mixed_types" in doubts and "x" not in (a, b) and form.format(a, b) not in UNLIKE_POSTGRES:
+                is_mixed = "mixed_types" in doubts or b"may mean nothing" in body
+                if is_mixed and "x" not in (a, b) and form.format(a, b) not in UNLIKE_POSTGRES:
                     noisy.append(statement)
             elif status != 200 or doubts or is_documented(form, a, b):
-                counts["error" if status != 200 else "doubt" if doubts else "documented"] += 1
+                counts["doubt" if doubts else "error" if status != 200 else "documented"] += 1
             else:
                 silent.append(statement)
     print(" ", counts)

@@ -56,11 +56,12 @@ def test_types_decide_conversions_and_doubts_warn() -> None:
             answer = answer_of(server, f"SELECT {item} FROM s")
             assert answer["rows"] == [[want]] and "warnings" not in answer, (item, answer)
             assert answer["columns"][0]["name"] in (item, "user + 1"), answer
-        for item, want, warning in [("20 < x < 30", 1, "a < b AND b < c"), ("now() - now() < 3600", 1, "milliseconds"),
-                                    ("(SELECT value FROM json_each(j, '$.tags'))", "a", "several rows"),
-                                    ("a::time > 5", 1, "do not compare")]:
-            answer = answer_of(server, f"SELECT {item} FROM s")
-            assert answer["rows"] == [[want]] and warning in answer["warnings"][0], (item, answer)
+        answer = answer_of(server, "SELECT now() - now() < 3600")
+        assert answer["rows"] == [[1]] and "milliseconds" in answer["warnings"][0], answer
+        for item, why in [("20 < x < 30", b"a < b AND b < c"), ("a::time > 5", b"do not compare"),
+                          ("(SELECT value FROM json_each(j, '$.tags'))", b"several rows")]:
+            status, _, body = server.sql_answer(f"SELECT {item} FROM s")
+            assert status == 400 and why in body, (item, body)
         answer = answer_of(server, "SELECT paid, x > 5, b - a, a::date, a::time, x * 2, lower('A'), j, j->'ok', "
                                    "j->>'ok' FROM s")
         assert [column["type"] for column in answer["columns"]] == [
@@ -173,7 +174,7 @@ def test_types_bare_names_read_members() -> None:
         assert "warnings" not in answer_of(server, f"CREATE {view}")
         for flow in ("STREAM misspelt AS SELECT * FROM web w WHERE duraton_ms > 1",
                      "MATERIALIZED VIEW misspelt_sum AS SELECT count(*) AS n, sum(duraton_ms) AS total FROM web"):
-            assert "did you mean duration_ms?" in answer_of(server, f"CREATE {flow}")["warnings"][0], flow
+            assert "did you mean duration_ms?" in json.loads(server.sql_answer(f"CREATE {flow}")[2])["detail"], flow
         server.sql("CREATE STREAM slow AS SELECT user.id, user, ok, big FROM web WHERE duration_ms > 1000")
         server.sql(f"CREATE OR REPLACE {view}")
         assert server.sql("SELECT count(*) FROM sys.changes WHERE object = 'v'") == [[1]]

@@ -26,12 +26,12 @@ def test_warning_codes_reach_http_clients():
         server.sql("CREATE STREAM s (id TEXT, n INTEGER, ts TIMESTAMP, EVENT TIME ts, DEDUP KEY (id) WITHIN 1h)")
         assert codes_of(server, "INSERT INTO s VALUES ('a', 1, now()), ('a', 2, now())") == ["notice.duplicates"]
         assert codes_of(server, "SELECT 1") == []
-        assert codes_of(server, "SELECT 1 < 2 < 3") == ["doubt.misleading_syntax"]
-        assert codes_of(server, "SELECT (SELECT 1 UNION ALL SELECT n FROM s)") == ["doubt.several_rows"]
+        assert codes_of(server, "DESCRIBE SELECT 1 < 2 < 3") == ["doubt.misleading_syntax"]
+        assert codes_of(server, "SELECT sum(id) FROM s") == ["doubt.unreadable_value"]
         growing = "CREATE MATERIALIZED VIEW v AS SELECT id, count(*) AS n FROM s WHERE ts < now() - 1d GROUP BY id"
         assert "cost.unbounded_growth" in codes_of(server, growing)
-        _, headers, _ = server.request("POST", "/v1/sql?format=csv", "SELECT 1 < 2 < 3")
-        assert headers["x-warning-code"] == "misleading_syntax; class=doubt"
+        _, headers, _ = server.request("POST", "/v1/sql?format=csv", "SELECT 1 <> ''")
+        assert headers["x-warning-code"] == "unequal_to_numbers; class=doubt"
 
 
 def test_warning_codes_reach_postgres_clients_with_each_notice():
@@ -63,11 +63,11 @@ def test_warning_codes_come_with_a_token_and_with_a_search():
 
 def test_warning_codes_of_an_alter_are_those_of_what_it_adds():
     with Server() as server:
-        server.sql("CREATE STREAM s (n INTEGER CHECK (n <> 'old'), ts TIMESTAMP)")
-        server.sql("CREATE MATERIALIZED VIEW v AS SELECT n, count(*) AS c FROM s WHERE n <> 'old' GROUP BY n")
-        for alter, code in (("ALTER STREAM s ADD COLUMN m INTEGER CHECK (m <> 'x')", "doubt.not_a_number"),
-                            ("ALTER STREAM s ALTER COLUMN ts SET CHECK (ts + 30 > ts)", "doubt.assumed_unit"),
-                            ("ALTER MATERIALIZED VIEW v ADD COLUMN due AS max(ts + 30)", "doubt.assumed_unit")):
+        server.sql("CREATE STREAM s (n INTEGER CHECK (n <> ''), ts TIMESTAMP)")
+        server.sql("CREATE MATERIALIZED VIEW v AS SELECT n, count(*) AS c FROM s WHERE n <> '' GROUP BY n")
+        for alter, code in (("ALTER STREAM s ADD COLUMN m INTEGER CHECK (m <> '')", "doubt.unequal_to_numbers"),
+                            ("ALTER STREAM s ALTER COLUMN ts SET CHECK (ts + 30 > ts)", "doubt.bare_number"),
+                            ("ALTER MATERIALIZED VIEW v ADD COLUMN due AS max(ts + 30)", "doubt.bare_number")):
             assert server.sql_answer(alter, careful=True)[0] == 400, alter
             assert codes_of(server, alter) == [code], alter
         assert codes_of(server, "ALTER STREAM s ADD COLUMN plain INTEGER CHECK (plain > 0)") == []
@@ -79,7 +79,7 @@ def test_warning_codes_of_a_bare_member_in_a_semi_or_anti_join():
         server.post("orders", '{"id": 1, "paid": 1}')
         for join in "SEMI", "ANTI":
             query = f"SELECT v.id FROM visits v {join} JOIN orders o ON "
-            assert codes_of(server, query + "id = o.id") == ["doubt.self_comparison"]
+            assert codes_of(server, f"DESCRIBE {query} id = o.id") == ["doubt.self_comparison"]
             assert codes_of(server, query + "v.id = id") == ["doubt.hidden_member"]
             assert codes_of(server, query + "v.id = o.id AND paid = 1") == []
             assert server.sql_answer(f"CREATE VIEW wrong AS {query} id = o.id")[0] == 400
