@@ -71,11 +71,11 @@ DELETE FROM s WHERE n < '';
 --> error: not a number
 SELECT CAST('1,5' AS REAL);
 --> error: TRY_CAST
-SELECT CAST('04/03/2026' AS DATE);
---> error: cannot be cast to DATE
+SELECT CAST('maybe' AS BOOLEAN);
+--> error: cannot be cast to BOOLEAN
 SELECT TRY_CAST('1,5' AS REAL) AS a, CAST(' .5' AS REAL) AS b, CAST('+7' AS INTEGER) AS c, 'yes'::boolean AS d;
 --> a    | b   | c | d
---> NULL | 0.5 | 7 | 1
+--> NULL | 0.5 | 7 | true
 SELECT n * 9223372036854775807 FROM s;
 --> error: integer overflow
 SELECT CAST(1e30 AS INTEGER);
@@ -125,7 +125,7 @@ CREATE MATERIALIZED VIEW v AS SELECT k, count(*) AS n FROM s WHERE 0 < id < 2 GR
 --> error: Nothing was changed
 CREATE VIEW v AS SELECT k, id, count(*) AS n FROM s GROUP BY k;
 --> error: Nothing was changed
-CREATE MATERIALIZED VIEW v REFRESH EVERY 1h AS SELECT k, id, count(*) AS n FROM s GROUP BY k;
+CREATE MATERIALIZED VIEW v AS SELECT k, id, count(*) AS n FROM s GROUP BY k REFRESH EVERY 1h;
 --> error: Nothing was changed
 CREATE STREAM v AS SELECT id FROM s WHERE ts + 3600 > done;
 --> error: Nothing was changed

@@ -489,7 +489,7 @@ class QueryWorker {
                 for (const auto& one : shape->columns)
                     columns.push_back(lower_ascii(one.first));
         const std::string near = nearest(lower_ascii(name), columns);
-        if ((!near.empty() && edit_distance(lower_ascii(name), near) <= 2) ||
+        if ((!near.empty() && edit_distance(lower_ascii(name), near) * 3 <= name.size()) ||
             !syntax::advice_on_quotes(query.sql, column).empty())
             return {};
         for (const std::string& table : query.tables) {

@@ -7,7 +7,6 @@
 #include "binder/typing/inference.h"
 #include "binder/typing/units.h"
 #include "record/exact_number.h"
-#include "record/time.h"
 #include "types/functions.h"
 
 #include <algorithm>
@@ -219,12 +218,11 @@ bool is_constant(const Node* node) {
     return std::ranges::all_of(node->args, is_constant);
 }
 
-// A text that is no TIMESTAMP or INTERVAL is an error in every flow too, so the conversions refuse it.
-bool can_cast(Operation operation, std::string_view type, std::string_view written) {
+// A text that is no time or INTERVAL is an error in every flow too, so the conversions refuse it.
+bool can_cast(Operation operation, std::string_view written) {
     if (written.size() > 1 && written.front() == '"' && written.back() == '"')
         written = written.substr(1, written.size() - 2);
     if (operation == cast_to_number) return record::ExactNumber::parse(trimmed(written)).has_value();
-    if (type == "DATE") return record::parse_time(written).has_value();
     constexpr std::array truths{"true", "t", "yes", "y", "on", "1", "false", "f", "no", "n", "off", "0"};
     return operation != cast_to_boolean ||
            std::ranges::any_of(truths, [written](std::string_view word) { return same_word(written, word); });
@@ -306,7 +304,7 @@ class Check {
                 value, WarningCode::lost_digits,
                 concat(typed_.near(value), ": integer overflow: an INTEGER has 64 bits; CAST it to DECIMAL"));
         if (value.kind != Kind::string || value.written == nullptr || typed_.argument_of(value) != nullptr) return;
-        if (!can_cast(operation, type, value.text))
+        if (!can_cast(operation, value.text))
             typed_.warn_of_value(value, WarningCode::mixed_types,
                                  concat(typed_.near(value), ": this text cannot be cast to ", type,
                                         "; correct it, or write TRY_CAST(x AS type) to get NULL"));

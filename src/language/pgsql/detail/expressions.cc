@@ -317,7 +317,7 @@ Value Translator::column(const Expr& expr, Scope& scope) {
     const std::string near = has(name) ? "" : nearest(name, names);
     const std::string of_quotes = syntax::advice_on_quotes(tree_.tokens, name);
     const std::string advice = is_unit ? concat(": write the unit in quotes, as in date_diff(", member, ", a, b)")
-                               : !near.empty() && edit_distance(name, near) <= 2
+                               : !near.empty() && edit_distance(name, near) * 3 <= name.size()
                                    ? ": did you mean " + syntax::quoted_if_needed(near) + "?"
                                : !of_quotes.empty() ? ": " + of_quotes
                                : !has("_value")     ? ""

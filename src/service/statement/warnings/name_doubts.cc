@@ -132,7 +132,7 @@ class NameChecker {
             known.push_back(column.first);
         const std::string* in_other_case = sql::find_named(known, member);
         const std::string meant = in_other_case != nullptr ? *in_other_case : nearest(member, known);
-        if (meant.empty() || (in_other_case == nullptr && edit_distance(member, meant) > 2)) return {};
+        if (meant.empty() || (in_other_case == nullptr && edit_distance(member, meant) * 3 > member.size())) return {};
         bool is_found = false;
         TRY(look(
             context_.queries,

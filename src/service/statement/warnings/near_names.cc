@@ -85,7 +85,9 @@ Error with_near_name(const Run& run, Error error) {
     Names in_lower_case(names.size());
     std::ranges::transform(names, in_lower_case.begin(), [](const std::string& one) { return lower_ascii(one); });
     // A name that exists fails for another reason.
-    const std::string meant = std::ranges::count(in_lower_case, name) > 0 ? "" : nearest(name, in_lower_case);
+    std::string meant = std::ranges::count(in_lower_case, name) > 0 ? "" : nearest(name, in_lower_case);
+    // nearest() also takes any short name for an abbreviation, such as DE for done.
+    if (edit_distance(name, meant) * 3 > name.size() && (name.size() < 4 || !meant.starts_with(name))) meant.clear();
     const std::string of_quotes = is_column ? syntax::advice_on_quotes(run.request.text, error.subject) : "";
     if (!meant.empty())
         append_all(error.detail, "; did you mean ", *sql::find_named(names, meant),
