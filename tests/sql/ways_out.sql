@@ -75,9 +75,11 @@ INSERT INTO raw VALUES ('{"amount": 1, "event_time": "2026-03-01T10:00:00Z", "va
 SELECT payload ->> '$.attributes.le' AS le, histogram_percentile(0.5) AS p FROM raw WHERE amount > 1 GROUP BY 1;
 --> error: leave le out of GROUP BY
 CREATE MATERIALIZED VIEW misspelt AS SELECT sum(amout) AS n FROM raw;
-CREATE STREAM copied AS SELECT amout AS n FROM raw;
+--> error: did you mean amount?
+CREATE MATERIALIZED VIEW misspelt AS SELECT sum(totl) AS n FROM raw;
+CREATE STREAM copied AS SELECT totl AS n FROM raw;
 CREATE MATERIALIZED VIEW optional AS SELECT sum(payload ->> '$.tip') AS n, sum(amount) AS m FROM raw;
-SELECT name FROM sys.views WHERE doubts LIKE '%did you mean amount?%' OR doubts LIKE '%tip%' ORDER BY 1;
+SELECT name FROM sys.views WHERE doubts LIKE '%totl is no column%' OR doubts LIKE '%tip%' ORDER BY 1;
 --> name
 --> copied
 --> misspelt

@@ -85,7 +85,11 @@ void check_added_number(TypedTree& typed, Node& number, bool is_from_now) {
 
 void check_time_sum(TypedTree& typed, const std::vector<Term>& terms) {
     const bool is_from_now = std::ranges::any_of(terms, is_now);
+    const bool has_microseconds =
+        std::ranges::any_of(terms, [](const Term& term) { return term.value->type.has(of::microseconds); });
     for (const Term& term : terms) {
+        // No unit can spell less than a millisecond. The PostgreSQL port rounds a time by adding 0.5.
+        if (has_microseconds && !is_from_now && constant_of(*term.value).value_or(1) < 1) continue;
         const TypeSet type = term.value->type;
         // What is subtracted may be a time, as in ts - epoch_ms(x).
         if (term.is_taken && bare(*term.value).calls({"epoch_ms", "weir_time"})) return;
