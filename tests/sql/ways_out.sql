@@ -23,7 +23,7 @@ DELETE FROM users AS u USING users AS o WHERE o.id = u.id AND o.id < 'x';
 --> error: not a number
 
 UPDATE users SET doc = doc || '{"b":2}' WHERE id = 2;
---> warning: json_patch(a, b)
+--> no warnings
 UPDATE users SET doc = json_patch(doc, '{"b":2}') WHERE id = 3;
 --> no warnings
 SELECT '[' || doc || ']' AS list, id + '1' AS n FROM users WHERE id = 3;

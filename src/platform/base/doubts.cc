@@ -63,8 +63,10 @@ Error refusal_of_doubt(const Warning& doubt, std::string_view effect) {
 }
 
 Status refuse_doubts(SqlUse use, const Warnings& warnings, std::string_view effect) {
-    for (const Warning& warning : warnings)
-        if (is_refused(warning.code, use)) return refusal_of_doubt(warning, effect);
+    // A doubt that is refused in more uses is more certain, and its message says more.
+    for (const SqlUse first : {SqlUse::query, SqlUse::definition, SqlUse::change})
+        for (const Warning& warning : warnings)
+            if (first <= use && is_refused(warning.code, first)) return refusal_of_doubt(warning, effect);
     return {};
 }
 

@@ -159,9 +159,7 @@ def test_alter_insert_is_checked_like_any_sender() -> None:
         server.sql("CREATE STREAM many (n INTEGER)")
         failing = ("INSERT INTO many WITH RECURSIVE c(n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM c WHERE n < 40000) "
                    "SELECT CASE WHEN n < 40000 THEN n ELSE abs(-9223372036854775807 - n / 40000) END FROM c")
-        said = refusal(server, failing)
-        stored, = server.sql("SELECT count(*) FROM many")[0]
-        assert stored > 0 and f"{stored} were stored" in said, said
+        assert "overflow" in refusal(server, failing, 400) and server.sql("SELECT count(*) FROM many") == [[0]]
 
 
 def test_alter_swap_and_copy_keep_records_while_a_producer_goes_on() -> None:

@@ -120,7 +120,7 @@ def test_careful_refuses_every_doubt_before_anything_changes():
         assert b"because careful is on" in server.cli("sql", "--careful", UPDATE).stderr
         assert answer_of(server.sql_answer("SELECT 1 <> ''", careful=True))["warnings"]
         session.execute("SET weir.careful = on")
-        assert "has none in PostgreSQL" in failure(session, "DELETE FROM users WHERE name LIKE 'Ann%' AND seen < 1d")
+        assert "does not exist" in failure(session, "DELETE FROM users WHERE name LIKE 'Ann%' AND seen < 1d")
         assert users(server) == UNCHANGED and server.sql("SELECT * FROM numbers") == []
         assert server.sql_answer("SELECT * FROM v")[0] != 200
         for statement in "UPDATE users SET n = 5 WHERE id = 1", "CREATE STREAM d AS SELECT user FROM clicks":

@@ -179,7 +179,8 @@ def test_statements_a_copy_names_the_columns_that_read_something_else() -> None:
         assert "user_id (FROM $.user_id), amount (FROM $.amount)" in said and "at has another FORMAT or ZONE" in said
         for harmless in "turned SELECT * FROM a", "named SELECT * FROM a", "typed SELECT * FROM loose":
             assert warnings_of(server, "INSERT INTO " + harmless) == "", harmless
-        assert "amt gets uid, uid gets amt" in warnings_of(server, "INSERT INTO turned SELECT * FROM a LIMIT 5")
+        assert "amt gets uid, uid gets amt" in refusal(server, "INSERT INTO turned SELECT * FROM a LIMIT 5", 400)
+        server.sql("INSERT INTO turned (uid, amt, at) SELECT * FROM a LIMIT 5")
         assert "members that are no column" in warnings_of(server, "INSERT INTO a SELECT * FROM a other WHERE false")
         where = "SELECT * FROM loose WHERE amout IS NULL"
         assert warnings_of(server, "INSERT INTO typed " + where) == warnings_of(server, where) != ""

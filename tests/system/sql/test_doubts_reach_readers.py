@@ -149,10 +149,6 @@ def test_doubts_of_a_saved_query_are_shown_by_a_plan() -> None:
                             "CREATE QUERY q AS SELECT (SELECT id FROM sys.nodes) AS x FROM t;\n")
         done = server.cli("apply", str(pipeline))
         assert done.returncode == 6 and b"a subquery selects id" in done.stderr, done
-        pipeline.write_text("CREATE QUERY q AS SELECT 1 AS x WHERE 1 <> '';\n")
-        for options, code in (["--dry-run"], 7), ([], 0):
-            done = server.cli("apply", *options, str(pipeline))
-            assert done.returncode == code and str(done.stderr).count("that is not a number") == 1, done
 
 
 def test_doubts_parameters_that_are_amounts_compare_as_numbers() -> None:

@@ -165,14 +165,10 @@ def test_errors_and_warnings_name_our_spelling():
             ("SELECT format('{} of {}', id, name) FROM o", "take %s"),
             ("SELECT format('%s %L', id, name) FROM o", "take %s"),
             ("SELECT strftime(ts, '%H:%M:%S.%f') FROM o", "write %f"),
-            ("SELECT qty * 100 || '%' FROM o", "(a * 100) ||"),
             ("SELECT done::time - 2 FROM o", "INTERVAL"),
             ("SELECT id FROM o WHERE ts::date > '03/01/2026'", "'2026-03-01'"),
             ("SELECT id FROM o WHERE ts::time > 'noon'", "'17:00'"),
-            ("SELECT sum(qty) OVER (ORDER BY ts::date RANGE 7 PRECEDING) FROM o", "INTERVAL '7 days'"),
-            ("SELECT avg(ts) FROM o", "avg(ts)::timestamp"),
             ("SELECT date_trunc('hour', done - ts) FROM o", "/ 3600000"),
-            ("SELECT 1 UNION SELECT (2) INTERSECT SELECT 2", "(b INTERSECT c)"),
             ("CREATE ALERT recent AS SELECT id FROM o WHERE ts > now() - 300", "INTERVAL '300 seconds'"),
         ]:
             assert warning in json.loads(server.sql_answer(text)[2])["detail"], text

@@ -44,6 +44,10 @@ def test_near_misses_of_pasted_text_lead_to_its_line():
             text = rng.choice([" ".join(words[start:start + rng.randint(2, 4)]), " ".join(words),
                                f'{members[0]},"{members[1]},', f"agent:{event['agent'][:4]} n:{event['n']}",
                                f"time:{event['time'][:rng.choice([10, 16, 19])]}", f"+status:{event['status']}"])
+            status, _, body = server.sql_answer(f"SELECT n FROM web WHERE {call(text)}")
+            if text.startswith('"n":'):  # what follows is no number
+                assert status == 400 and b"double quotes" in body, body
+                continue
             found, instead = searched(server, "web", text)
             if found and text.split()[0].startswith(("-", "NOT")):
                 continue  # an exclusion that finds other events is no near miss
@@ -76,7 +80,7 @@ def test_near_misses_reach_sql_the_command_line_and_alerts():
         server.post("plain", '{"n":1,"message":"the request for the cart of this user has ended with error: closed"}')
         assert searched(server, "plain", "level:error") == ([], "error")
         assert "warnings" not in answer_to(server, f"SELECT 1 FROM web WHERE {call('main.go:100')}")
-        narrow = answer_to(server, "SELECT 1 FROM web WHERE search('agent:Googlebot', n)")
+        narrow = answer_to(server, "DESCRIBE SELECT 1 FROM web WHERE search('agent:Googlebot', n)")
         assert [code["code"] for code in narrow["warning_codes"]] == ["search_term"]
 
         warning = "agent:Googlebot matches no sampled event of web, but agent:*Googlebot* matches 14"

@@ -67,7 +67,7 @@ def test_types_decide_conversions_and_doubts_warn() -> None:
         assert [column["type"] for column in answer["columns"]] == [
             "BOOLEAN", "INTEGER", "INTERVAL", "TEXT", "TIME", "REAL", "TEXT", "JSON", "TEXT", ""]
         assert json.dumps(answer["rows"][0][:3]) == "[true, 1, 345600000]"
-        answer = answer_of(server, "SELECT count(*), date(a), coalesce(date(a), 'none') FROM s "
+        answer = answer_of(server, "SELECT count(*), date(a), coalesce(date(a), 'none') FROM s GROUP BY 2 "
                                    "UNION ALL SELECT avg(x), 'total', '' FROM s")
         assert [column["type"] for column in answer["columns"]] == ["INTEGER", "TEXT", "TEXT"]
         assert json.dumps([row[0] for row in answer["rows"]]) == "[1, 10.0]"

@@ -283,7 +283,7 @@ class SearchCompiler {
             concat(column.first, type.is(binder::of::boolean) ? " is true or false" : " is a number", ", and ",
                    quote_string(value), " is not");
         if (sign != "=") return make_error(Errc::invalid_argument, fault, quoting_advice);
-        term().warning = fault;
+        term().warning = concat(fault, quoting_advice);
         // A topic and a PAIR keep events whose value does not fit its column.
         const FieldColumn* field = find_named(shape_.fields, column.first, &FieldColumn::column);
         if (field == nullptr || field->names.empty() || log_.event.empty()) return SearchCondition{"FALSE"};

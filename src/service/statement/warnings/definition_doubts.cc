@@ -121,6 +121,11 @@ Result<Warnings> check_defining_sql(const Run& run, const std::vector<DefiningSq
                 const syntax::Tree& tree = parsed.value().tree;
                 const syntax::Query& root = *parsed.value().root;
                 sql::DoubtfulNames names = sql::doubtful_names(tree, root, find, one.run_by);
+                // hidden_member reports the same name.
+                if (!one.is_new)
+                    std::erase_if(names, [](const sql::DoubtfulName& name) {
+                        return name.warning.code == WarningCode::unbound_condition;
+                    });
                 if (one.is_new)
                     std::ranges::move(sql::bare_members(tree, root, find, one.run_by), std::back_inserter(names));
                 return names;
