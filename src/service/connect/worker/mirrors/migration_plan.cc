@@ -128,8 +128,9 @@ class MirrorPlanner {
         for (Pair& pair : pairs_)
             TRY(pair.own != nullptr ? follow_type(pair) : follow_addition(pair));
         if (!undecided_.empty()) return undecided_columns();
+        MigrationPlan plan = TRY(finish());
         TRY(check_masks_apply());
-        return finish();
+        return plan;
     }
 
   private:
