@@ -305,7 +305,7 @@ test("a stream that is loaded back is decoded by the original's subject, and ear
   const schema = JSON.stringify({ type: "record", name: "Order", fields: [{ name: "n", type: "long" }] });
   const headers = { "Content-Type": "application/json" };
   await fetch(`${node.url}/registry/subjects/orders-value/versions`, { method: "POST", headers, body: JSON.stringify({ schema }) });
-  await node.sql("CREATE STREAM orders (n INTEGER, shop TEXT DEFAULT 'a')");
+  await node.sql("CREATE STREAM orders (n INTEGER, shop TEXT DEFAULT 'a') PER CUSTOMER (n)");
   await node.sql(`INSERT INTO orders (n) VALUES (1)`);
   await node.sql("ALTER STREAM orders ALTER COLUMN shop SET DEFAULT 'b' FROM NOW");
   await node.sql("CREATE SINK cold FROM orders INTO lake('orders') FORMAT RECORDS");
@@ -313,7 +313,7 @@ test("a stream that is loaded back is decoded by the original's subject, and ear
   await page.getByRole("button", { name: "Load back from cold" }).click();
   await page.getByText("may read differently: shop.").waitFor();
   await page.getByLabel("First day").fill("2026-03-05");
-  await page.getByRole("region", { name: "The statement" }).filter({ hasText: "ON ERROR KEEP SCHEMA 'orders-value'" }).waitFor();
+  await page.getByRole("region", { name: "The statement" }).filter({ hasText: "SCHEMA 'orders-value' PER CUSTOMER (n)" }).waitFor();
   await page.getByRole("button", { name: "Load", exact: true }).click();
   await page.waitForURL(/\/s\/orders_20260305/);
   noFaults(page);

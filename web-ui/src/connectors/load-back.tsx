@@ -15,6 +15,7 @@ interface Sink {
 }
 
 const subjectsSql = "SELECT DISTINCT subject FROM sys.schemas ORDER BY subject";
+const ownerSql = (name: string) => `SELECT customer_column FROM sys.customer_access WHERE access = 'per customer' AND name = ${quote(name)}`;
 
 // Splits at the separators that are outside quotes and parentheses.
 function split(text: string, separator: string): string[] {
@@ -77,6 +78,7 @@ export function LoadBackDialog({ sink, close }: { sink: Sink; close: () => void 
   const field = useFields();
   const stream = useResource((signal) => get<StreamInfo>(`/v1/streams/${encodeURIComponent(sink.relation)}`, { signal }));
   const registry = useResource((signal) => rows<{ subject: string }>(subjectsSql, { signal }));
+  const owner = useResource((signal) => rows<{ customer_column: string }>(ownerSql(sink.relation), { signal }));
   const original = stream.data.value;
   const subjects = original ? subjectsOf(original, registry.data.value?.map((row) => row.subject) ?? []) : [];
   const changed = original ? withOtherDefaults(original) : [];
@@ -84,6 +86,8 @@ export function LoadBackDialog({ sink, close }: { sink: Sink; close: () => void 
     const [first, last, into] = [field("first"), field("last"), field("into")];
     need(original, stream.error.value?.detail ?? `Reading the columns of ${sink.relation}.`);
     need(registry.data.value, registry.error.value?.detail ?? `Reading the schemas of ${sink.relation}.`);
+    need(owner.data.value, owner.error.value?.detail ?? `Reading the customers of ${sink.relation}.`);
+    const customers = owner.data.value.map((row) => ` PER CUSTOMER (${ident(row.customer_column)})`).join("");
     need(
       [first, last].every((day) => /^\d{4}-\d\d-\d\d$/.test(day)),
       "Enter the days as 2026-03-05.",
@@ -92,7 +96,7 @@ export function LoadBackDialog({ sink, close }: { sink: Sink; close: () => void 
     need(into, "Enter the name of the new stream.");
     const files = `${sink.target.replace(/[*?[\\]/g, "\\$&")}/day={${first}..${last}}/*`;
     return [
-      streamSql(original, subjects.length > 1 ? field("subject") : subjects[0], into, field("retain")),
+      streamSql(original, subjects.length > 1 ? field("subject") : subjects[0], into, field("retain")) + customers,
       `CREATE SOURCE ${ident(`${into}_load`)} FROM ${ident(sink.connection)}(${quote(files)}) INTO ${ident(into)} FORMAT RECORDS`,
     ];
   };
