@@ -201,7 +201,7 @@ def test_customers_flows_open_and_close_with_their_inputs_and_their_past() -> No
         stated = "CREATE " + JOINED.replace("named", "n PER CUSTOMER (org)")
         assert "joins users without org" in refused(server, stated, 400)
         sql(server, "CREATE MATERIALIZED VIEW names AS SELECT org, name, count(*) AS n FROM named GROUP BY 1, 2")
-        assert "earlier definition" in said(server, f"CREATE OR REPLACE {JOINED} AND u.org = e.org")
+        assert "earlier definition" in said(server, f"CREATE OR REPLACE {JOINED} AND u.org = e.org FROM NOW")
         assert "earlier definition" in refused(server, "ALTER STREAM named SET PER CUSTOMER (org)", 400)
         assert access(server)["names"] == "closed"
         status, _, plan = server.request("POST", "/v1/plan", "CREATE STREAM unrelated (n INTEGER)", bearer("ops"))
@@ -210,8 +210,8 @@ def test_customers_flows_open_and_close_with_their_inputs_and_their_past() -> No
         assert "an equality of org on both sides" in said(server, pairs)
         sql(server, "DROP STREAM named CASCADE")
         assert not said(server, f"CREATE {JOINED} AND u.org = e.org")
-        assert "SET PER CUSTOMER NONE" in refused(server, "CREATE OR REPLACE " + JOINED, 409)
-        assert not said(server, f"CREATE OR REPLACE {JOINED} AND u.org = e.org WHERE e.n > 0")
+        assert "SET PER CUSTOMER NONE" in refused(server, f"CREATE OR REPLACE {JOINED} FROM NOW", 409)
+        assert not said(server, f"CREATE OR REPLACE {JOINED} AND u.org = e.org WHERE e.n > 0 FROM NOW")
         assert access(server)["named"] == "org"
 
         # A reader that keeps its results also keeps what a replaced input has given it.
