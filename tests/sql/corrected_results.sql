@@ -121,6 +121,12 @@ SELECT * FROM derived;
 SELECT doc || '{"u":0}' AS merged, 'x' || doc -> 'v' AS text FROM s WHERE n = 3;
 --> merged                  | text
 --> {"v":3,"u":0,"ok":true} | x3
+CREATE STREAM running AS
+  SELECT n, sum(n) OVER (PARTITION BY k ORDER BY ts) / count(*) OVER (PARTITION BY k ORDER BY ts) AS mean FROM s LATENESS 0s;
+INSERT INTO s (k, n, ts) VALUES ('z', 0, '2026-04-01');
+SELECT mean FROM running WHERE n = 4;
+--> mean
+--> 3.5
 
 -- Each query and each plain view has its own rules.
 CREATE VIEW old_mean AS SELECT sum(n) / count(*) AS mean FROM s WHERE k = 'a' SEMANTICS 11;
@@ -131,7 +137,7 @@ SELECT o.mean AS old, n.mean AS new, 5.5 % 2 AS own FROM old_mean o CROSS JOIN n
 SELECT o.mean AS old, n.mean AS new, 5.5 % 2 AS own FROM old_mean o CROSS JOIN new_mean n SEMANTICS 11;
 --> old | new | own
 --> 3   | 3.5 | 1
-SELECT DISTINCT ON (k) k, r % 2 AS rest FROM s ORDER BY k, ts SEMANTICS 11;
+SELECT DISTINCT ON (k) k, r % 2 AS rest FROM s WHERE k < 'z' ORDER BY k, ts SEMANTICS 11;
 --> k | rest
 --> a | 1
 --> b | 0

@@ -11,6 +11,7 @@
 #include "sql/flow_reads.h"
 #include "sql/flow_searches.h"
 #include "sql/join_interval.h"
+#include "sql/over.h"
 #include "sql/refresh.h"
 #include "sql/stream_defaults.h"
 #include "sql/view_shape.h"
@@ -106,11 +107,26 @@ std::string both(const std::string& first, const std::string& second) {
     return concat("(", first, "\n) AND (", second, "\n)");
 }
 
+// What the items of a SELECT can read: the row's columns, which include the results of its calls with OVER.
+sql::TableShape shape_of_row(const sql::JoinedRow& row, const std::optional<stream::OverPlan>& over, int semantics) {
+    sql::TableShape shape = sql::stream_shape("", row.schema());
+    for (std::size_t call = 0; over && call < over->calls.size(); ++call) {
+        if (over->calls[call].function != stream::OverFunction::sum) continue;
+        for (auto& [name, type] : shape.columns)
+            if (name == sql::over_column(call) && type == "INTEGER")
+                type = sql::computed_aggregate_type(sql::AggregateKind::sum, type, semantics);
+    }
+    return shape;
+}
+
 // Plans the expressions of one statement, and notes which columns they read.
 class FlowPlanner {
   public:
     FlowPlanner(const sql::JoinedRow& row, FlowPlan& plan, sql::FlowExpressions& expressions)
-        : row_(row), plan_(plan), expressions_(expressions), shape_(sql::stream_shape("", row.schema())) {
+        : row_(row),
+          plan_(plan),
+          expressions_(expressions),
+          shape_(shape_of_row(row, plan.over, expressions.semantics())) {
         plan.joins.schema = row.schema();
         plan.joins.own_columns = row.sources()[0].count;
         plan.joins.used.resize(row.schema().columns.size());
@@ -376,7 +392,7 @@ Result<std::vector<sql::FlowItem>> without_stars(const std::vector<sql::FlowItem
 
 // The column for an item of the SELECT. `plain`: the column of the row that it is, or -1.
 record::Column item_column(const std::string& name, const sql::Placed& bound, int plain, const sql::JoinedRow& row,
-                           const sql::FlowQuery& query) {
+                           const sql::FlowQuery& query, const std::optional<stream::OverPlan>& over = {}) {
     record::Column column = sql::member_column(name, std::nullopt);
     if (plain >= 0) {
         types::copy_type(column, row.schema().columns[static_cast<std::size_t>(plain)]);
@@ -384,8 +400,8 @@ record::Column item_column(const std::string& name, const sql::Placed& bound, in
         column = sql::member_column(name, sql::computed_type(bound.sql, row.schema()));
     } else {
         sql::FlowExpressions expressions(query.semantics, query.printed);
-        types::copy_type(column,
-                         sql::column_of_type({}, expressions.type_of(bound.sql, sql::stream_shape("", row.schema()))));
+        types::copy_type(
+            column, sql::column_of_type({}, expressions.type_of(bound.sql, shape_of_row(row, over, query.semantics))));
     }
     return column;
 }
@@ -422,7 +438,7 @@ Status settle_columns(sql::CreateStream& statement, const record::Schema& source
     if (statement.query->is_from_topic) TRY(check_topic_columns(*statement.query));
     sql::FlowQuery query = *statement.query;
     sql::FlowExpressions expressions(query.semantics, query.printed);
-    TRY(plan_over(query, row, expressions));
+    const std::optional<stream::OverPlan> over = TRY(plan_over(query, row, expressions));
     record::Schema& schema = statement.schema;
     schema = {};
     schema.partitions = source.partitions;
@@ -437,7 +453,7 @@ Status settle_columns(sql::CreateStream& statement, const record::Schema& source
         if (plain >= 0 && plain == source.event_time && source.event_clock < 0 && !source.lenient &&
             schema.event_time < 0)
             schema.event_time = static_cast<int>(schema.columns.size());
-        schema.columns.push_back(item_column(item.name, bound, plain, row, query));
+        schema.columns.push_back(item_column(item.name, bound, plain, row, query, over));
     }
     if (!statement.is_table) return {};
     for (std::size_t c = 0; query.is_from_topic && c < query.items.size(); ++c)

@@ -94,7 +94,7 @@ def test_widening_is_refused_whole_where_results_would_change():
     in_the_way = {
         "MATERIALIZED VIEW keyed AS SELECT count(*) AS c FROM s GROUP BY n": "as a key",
         "MATERIALIZED VIEW sets AS SELECT count(DISTINCT n + 1) AS c FROM s": "with DISTINCT",
-        "MATERIALIZED VIEW halves AS SELECT sum(n) / 2 AS h FROM s": "in a division",
+        "MATERIALIZED VIEW halves AS SELECT max(n) / 2 AS h FROM s": "in a division",
         "MATERIALIZED VIEW below AS SELECT total % 7 AS h FROM fine": "in a division",
         "STREAM texts AS SELECT 'n' || n AS t FROM s": "as text",
         "TABLE by_n AS SELECT n, g FROM s PRIMARY KEY (n)": "as a key",

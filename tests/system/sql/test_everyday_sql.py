@@ -188,7 +188,7 @@ def test_a_view_gives_the_rows_of_the_same_query():
                                  f"{rest.format('window_start, ')} SEMANTICS 3")
         assert made[0] < 300, made
         wait_live(server, "v")
-        want = server.sql(f"SELECT {items} FROM o {rest.format('')} ORDER BY 1")
+        want = server.sql(f"SELECT {items} FROM o {rest.format('')} ORDER BY 1 SEMANTICS 11")
         assert len(want) > 5 and server.sql("SELECT * FROM v ORDER BY 1") == want
 
 

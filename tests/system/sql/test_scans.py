@@ -152,3 +152,18 @@ def test_result_as_parquet() -> None:
         assert read["columns"][2]["logical_type"] == {"type": "TIMESTAMP", "isAdjustedToUTC": True, "unit": "MILLIS"}
         assert read["rows"] == [{"n": 1, "ok": True, "ts": "2026-03-01T00:00:00.000Z", "n_4": 1, "x": 1.0, "y": "1"},
                                 {"n": 2, "ok": None, "ts": None, "n_4": 2, "x": 2.5, "y": "a"}]
+
+
+@pytest.mark.costly
+def test_scans_group_a_number_with_its_text_and_keep_fractions() -> None:
+    values = [9, "9", "09", 1.5, "1.5", 9.0, "x", None, "-0", 0, "0", "12"]
+    with Server() as server:
+        events = (json.dumps({"u": values[n % len(values)], "n": n, "r": n + 0.5}) for n in range(33_000))
+        assert server.post("s", "\n".join(events))[0] == 200
+        groups = "SELECT u, count(*) / 2750 FROM s {} GROUP BY u"
+        assert server.sql(groups.format("")) == [[None, 1], [0, 2], [1.5, 2], [9, 3], ["-0", 1], ["09", 1], ["12", 1],
+                                                 ["x", 1]]
+        for query in groups, "SELECT count(DISTINCT u), sum(n % 7), sum(r % 7), sum(n / 2) FROM s {} GROUP BY n > 99":
+            assert "groups them as it reads" in str(server.sql("EXPLAIN " + query.format("")))
+            scanned, read = server.sql(query.format("")), server.sql(query.format("NOT INDEXED"))
+            assert sorted(scanned, key=str) == sorted(read, key=str), query

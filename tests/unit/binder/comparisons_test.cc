@@ -64,8 +64,7 @@ TEST_CASE("a parameter is bound as its literal, and is still printed as a parame
     f("WHERE ts < now() - coalesce(?, '1 day')", {"60000", true},
       "WHERE ts < now() - weir_interval(coalesce(60000, '1 day'))");
     f("WHERE payload ->> 'x' = ?", {"03", true}, "WHERE weir_json_like(payload ->> 'x', '03') = ?1");
-    f("WHERE payload ->> 'x' = ?", {"true"},
-      "WHERE iif(typeof(payload ->> 'x') IN ('integer', 'real'), payload ->> 'x', weir_boolean(payload ->> 'x')) = ?1");
+    f("WHERE payload ->> 'x' = ?", {"true"}, "WHERE weir_truth(payload ->> 'x') = ?1");
     f("ORDER BY ?", {"1"}, "ORDER BY ?1");
 }
 

@@ -111,10 +111,7 @@ Vector map_to_numbers(const Vector& a, const Vector& b, const Selection& rows, C
 template <Operation operation>
 Numeric arithmetic_of(Numeric a, Numeric b) {
     if constexpr (operation == Operation::remainder) {
-        const std::int64_t divisor = b.integer();
-        if (divisor == 0) return {};
-        const std::int64_t rest = divisor == -1 ? 0 : a.integer() % divisor;
-        return a.is_real() || b.is_real() ? Numeric::of(static_cast<double>(rest)) : Numeric::of(rest);
+        return b.bits == 0 ? Numeric() : Numeric::of(b.bits == -1 ? std::int64_t{0} : a.bits % b.bits);
     }
     if (operation == Operation::divide && !b.holds()) return {};
     if (std::int64_t whole = 0; !a.is_real() && !b.is_real()) {
@@ -221,10 +218,13 @@ std::optional<Vector> apply_arithmetic(Operation operation, const Vector& a, con
     if (operation == Operation::add) return map_arithmetic<Operation::add, false>(a, b, rows);
     if (operation == Operation::subtract) return map_arithmetic<Operation::subtract, false>(a, b, rows);
     if (operation == Operation::multiply) return map_arithmetic<Operation::multiply, false>(a, b, rows);
-    if (operation == Operation::remainder) return map_arithmetic<Operation::remainder, true>(a, b, rows);
-    return a.holds_only(ValueType::integer) && b.holds_only(ValueType::integer)
-               ? map_arithmetic<Operation::divide, true>(a, b, rows)
-               : map_arithmetic<Operation::divide, false>(a, b, rows);
+    const bool are_integers = a.holds_only(ValueType::integer) && b.holds_only(ValueType::integer);
+    if (operation == Operation::remainder) {
+        if (!are_integers) return std::nullopt;  // % and weir_remainder() differ for REALs
+        return map_arithmetic<Operation::remainder, true>(a, b, rows);
+    }
+    return are_integers ? map_arithmetic<Operation::divide, true>(a, b, rows)
+                        : map_arithmetic<Operation::divide, false>(a, b, rows);
 }
 
 Vector pick_extremes(Operation operation, const Vector& a, const Vector& b, const Selection& rows) {

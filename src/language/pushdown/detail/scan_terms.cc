@@ -79,6 +79,7 @@ TermKind operation_of(const syntax::Expr& node) {
         if (node.is_call(name) && node.args.size() == 1) return kind;
     for (const auto& [name, kind] : exact_calls)
         if (node.is_call(name) && node.args.size() == 2) return kind;
+    if (node.is_call("weir_remainder") && node.args.size() == 2) return TermKind::remainder;
     if (node.is_call("greatest") && !node.args.empty()) return TermKind::greatest;
     if (node.is_call("least") && !node.args.empty()) return TermKind::least;
     if (node.is_call("coalesce") || node.is_call("ifnull")) return TermKind::coalesce;
