@@ -38,18 +38,21 @@ def test_cascade_leaves_flows_in_which_a_name_means_something_else() -> None:
         server.sql("INSERT INTO orders VALUES (1, 2, 600), (2, 1, 5), (3, 2, 600), (4, 1, 2000)")
         server.sql("INSERT INTO refunds VALUES (1, 5000)")
 
-        # The subquery's total is its own. by_buyer has the person under another name.
+        # The subquery's total is its own. by_buyer has the person under another name. Derived streams go by origin.
         large = "person IN (SELECT person FROM orders WHERE total > 1000)"
         assert deleted(server, f"EXPLAIN DELETE FROM orders WHERE {large} CASCADE") == \
-            {"orders": 2, "by_buyer": 1, "spent": 1, "nested": 1, "joined": 1, "halves": 2, "copies": 2}
+            {"orders": 2, "by_buyer": 1, "spent": 1, "nested": 1, "joined": 1, "halves": 2, "copies": 2,
+             "moves": 2, "named": 2}
         assert deleted(server, "EXPLAIN DELETE FROM orders WHERE _append_time > '2000-01-01' CASCADE") == \
-            {"orders": 4, "named": 4, "halves": 4, "copies": 4}
-        notes = {row[0]: row[3] for row in server.sql("EXPLAIN DELETE FROM orders WHERE id = 1 CASCADE")}
-        assert "it has no column id," in notes["halves"] and "DELETE FROM halves by" in notes["halves"], notes
+            {"orders": 4, "named": 4, "halves": 4, "copies": 4, "moves": 4}
         assert deleted(server, "DELETE FROM public.people WHERE id = 1 CASCADE") == \
             {"people": 1, "by_buyer": 1, "joined": 1}
         assert deleted(server, "DELETE FROM orders WHERE total > 1000 CASCADE") == \
-            {"orders": 1, "named": 1, "copies": 1}
+            {"orders": 1, "named": 1, "copies": 1, "halves": 1, "moves": 1}
+        assert server.sql("SELECT total FROM moves ORDER BY 1") == [[5], [600], [600], [5000]]
+        # The trace knows nothing of events that have left the stream before.
+        notes = {row[0]: row[3] for row in server.sql("EXPLAIN DELETE FROM orders WHERE id = 1 CASCADE")}
+        assert "it has no column id," in notes["halves"] and "DELETE FROM halves by" in notes["halves"], notes
         assert server.sql("SELECT id FROM named ORDER BY id") == [[1], [2], [3]]
         assert server.sql("SELECT total FROM spent WHERE person = 2") == [[1200]]
 

@@ -57,9 +57,9 @@ def test_renaming_delete_does_not_mistake_a_column_that_has_the_old_name():
         send(server, "s", {"a": 1, "b": 2}, {"a": 2, "b": 1})
         assert warnings_of(server, "ALTER STREAM s RENAME a TO x, RENAME b TO a") == ""
         assert warnings_of(server, "ALTER STREAM s RENAME x TO b") == ""
-        notes = {row[0]: row[3] for row in server.sql("DELETE FROM s WHERE a = 1 CASCADE")}
+        server.sql("DELETE FROM s WHERE a = 1 CASCADE")
         assert server.sql("SELECT * FROM copy") == server.sql("SELECT * FROM s") == [[1, 2]]
-        assert "not reached" in notes["only_a"] and server.sql("SELECT * FROM only_a") == [[1], [2]]
+        assert server.sql("SELECT * FROM only_a") == [[1]]
 
 
 def test_renaming_a_file_needs_only_one_of_the_paths_and_is_warned_of_another():

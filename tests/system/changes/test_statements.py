@@ -107,7 +107,7 @@ def test_statements_delete_refuses_to_match_by_a_member_that_no_event_has() -> N
                                    "lower(gone) NOT LIKE 'a%' OR user_id = ?", "note IS NULL AND user_id = ?",
                                    "user_id IN (SELECT user_id FROM users WHERE gone = 1 OR user_id = ?)",
                                    "payload ->> '$.gone' IS NULL AND user_id = ?")):
-            assert server.sql("DELETE FROM users WHERE " + where.replace("?", str(n)))[0][2] == 1, where
+            assert server.sql(f"DELETE FROM users WHERE {where.replace('?', str(n))} KEEP RESULTS")[0][2] == 1, where
         assert server.sql("SELECT count(*) FROM users") == [[4]]
 
 

@@ -183,7 +183,7 @@ def test_ids_change_on_three_nodes_while_a_sender_goes_on():
         assert sent == [(2, 0)] + [(1, 1)] * (len(sent) - 1), sent
         total = 401 + len(sent)
         away.start()
-        through.sql("DELETE FROM s WHERE id < 100 FORGET IDS")
+        through.sql("DELETE FROM s WHERE id < 100 KEEP RESULTS FORGET IDS")
         first.kill()
         cluster.leader([through, away])
         assert counts(through, orders(range(total), 5000)) == (100, total - 100)
