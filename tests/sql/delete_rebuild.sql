@@ -103,6 +103,12 @@ SELECT (SELECT total FROM revenue) AS revenue, (SELECT total FROM worth) AS wort
     (SELECT sum(price) FROM priced) AS priced;
 --> revenue | worth | priced
 --> 50 | 11 | 30
+ALTER MATERIALIZED VIEW revenue REBUILD;
+--> error: add WITH CURRENT TABLES
+ALTER MATERIALIZED VIEW revenue REBUILD WITH CURRENT TABLES;
+SELECT total FROM revenue;
+--> total
+--> 11
 
 -- A group that was deleted does not come back, and events that depend on one another are not taken apart.
 CREATE STREAM visits (who TEXT, n INTEGER, ts TIMESTAMP, EVENT TIME ts) PARTITIONS 1;

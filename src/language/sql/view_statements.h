@@ -184,6 +184,7 @@ struct RebuildView {
     bool if_exists = false;
     bool from_retained = false, keeps_history = false;  // as in CreateView
     Sent sent = {};
+    bool takes_current_tables = false;  // WITH CURRENT TABLES: events may get other partners than they had
 };
 
 // CREATE VIEW: a query under a name.

@@ -49,7 +49,7 @@ std::string partial_join_text(const CatalogSnapshot& present, const apply::ViewD
     const std::string alter = concat("ALTER ", noun, ' ', sql::quoted_if_needed(flow.name));
     return concat("the ", apply::flow_kind_name(flow.kind), ' ', flow.name, " has joined events with ",
                   table != nullptr ? table->name : "a table", " before that had all its rows. When it has them, ",
-                  is_view ? concat("run ", alter, " REBUILD") : "drop the flow and create it again",
+                  is_view ? concat("run ", alter, " REBUILD WITH CURRENT TABLES") : "drop the flow and create it again",
                   ", or keep its results with ", alter, " ACCEPT PARTIAL JOINS");
 }
 

@@ -67,8 +67,10 @@ Result<Statement> parse_alter_view(Cursor& cursor) {
     alter.name = TRY(cursor.name("a view after ALTER MATERIALIZED VIEW"));
     if (cursor.accept({"REBUILD"})) {
         RebuildView rebuild{alter.name, alter.if_exists};
+        rebuild.takes_current_tables = cursor.accept({"WITH", "CURRENT", "TABLES"});
         rebuild.from_retained = cursor.accept({"FROM", "RETAINED"});
         rebuild.keeps_history = !rebuild.from_retained && cursor.accept({"KEEP", "HISTORY"});
+        rebuild.takes_current_tables |= cursor.accept({"WITH", "CURRENT", "TABLES"});
         return Statement(std::move(rebuild));
     }
     alter.protects = TRY(parse_set_protected(cursor));

@@ -464,6 +464,7 @@ Outcome perform(const Run& run, const sql::RebuildView& as_written) {
         view != nullptr && view->type == apply::FlowType::refreshed_view)
         return rebuild_refreshed_view(run, *view, rebuild.sent);
     TRY(check_disk_space(run.context));
+    if (!rebuild.takes_current_tables) TRY(check_same_partners(run, rebuild.name));
     Warnings of_sinks = replaced_view_warnings(run, rebuild.name);
     Outcome outcome = changed(run, run.context.catalog.rebuild(rebuild));
     if (outcome.has_changed) outcome.summary.value().warnings = std::move(of_sinks);

@@ -190,7 +190,12 @@ Status check_new_select(const Run& run, const catalog::CatalogSnapshot& present,
     const sql::CreateStream stored = TRY(sql::parse_as<sql::CreateStream>(stream.statement));
     if (!stored.query || is_same_select(present, stored, next)) return {};
     const auto find = [&present](std::string_view name) { return present.source(name); };
-    if (!apply::settle_flow(next, &stored, find, present.format)) return {};  // the catalog says why
+    const Result<sql::CreateStream> settled = apply::settle_flow(next, &stored, find, present.format);
+    // The catalog refuses these changes, with FROM NOW or without.
+    if (!settled || !sql::check_change(stored, settled.value()) || !stored.query->unions.empty() ||
+        !next.query->unions.empty() || stored.query->lateness_ms || next.query->lateness_ms ||
+        (stored.is_table && settled.value().schema.columns.size() == stored.schema.columns.size()))
+        return {};
     const catalog::Pasts pasts = TRY(catalog::read_pasts(run.context.catalog.home(), run.context.clock));
     const auto has_had_events = [&](const std::string& name) {
         const record::StreamPtr source = present.source(name);
@@ -203,6 +208,25 @@ Status check_new_select(const Run& run, const catalog::CatalogSnapshot& present,
         "the end. To use it for all events, DROP ",
         stream.is_table() ? "TABLE " : "STREAM ", sql::quoted_if_needed(stream.name),
         " CASCADE, and create it and its readers again");
+}
+
+Status check_same_partners(const Run& run, const std::string& view_name) {
+    const auto present = run.context.catalog.snapshot();
+    const apply::ViewPtr view = present->flow(view_name);
+    if (view == nullptr || view->type != apply::FlowType::aggregation || view->sources.size() < 2) return {};
+    const catalog::Pasts pasts = TRY(catalog::read_pasts(run.context.catalog.home(), run.context.clock));
+    const apply::FindPast past_of = catalog::find_in(pasts);
+    std::vector<apply::InputChange> changes = apply::input_changes(*present, *view, past_of);
+    // A DELETE that erases rows is no arrival, and its time is not kept.
+    for (const auto& [name, joined] : present->views)
+        if (joined->kind != apply::FlowKind::stream && std::ranges::count(view->sources, joined->id) > 0 &&
+            past_of(joined->id).has_deletions && past_of(view->stream).last_arrival_ms != INT64_MIN)
+            changes.push_back({apply::InputChange::Kind::joined, name});
+    const auto change = std::ranges::find(changes, apply::InputChange::Kind::joined, &apply::InputChange::kind);
+    if (change == changes.end()) return {};
+    return make_error(Errc::conflict, "REBUILD would join all events of ", view->name, " with the present rows of ",
+                      change->name, ", and ", change->text(),
+                      ". Nothing was changed. If the old results may change, add WITH CURRENT TABLES at the end");
 }
 
 Warnings replaced_view_warnings(const Run& run, const std::string& name) {

@@ -24,6 +24,9 @@ Result<Warnings> check_swap(const Run& run, const sql::AlterStream& alter);
 Status check_new_select(const Run& run, const catalog::CatalogSnapshot& present, const record::Stream& stream,
                         const sql::CreateStream& next);
 
+// Errors: conflict, if the view has joined its events on arrival with rows that have changed since.
+Status check_same_partners(const Run& run, const std::string& view_name);
+
 Warnings replaced_view_warnings(const Run& run, const std::string& name);
 
 // This one is asked afterwards, because apply decides from when on a new column counts.
