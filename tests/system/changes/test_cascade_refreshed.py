@@ -125,12 +125,12 @@ def test_cascade_whose_refresh_fails_stops_the_readers_and_erases():
             dict.fromkeys(["billed", "unbilled", "counted"], "stopped")
         server.sql("INSERT INTO plays VALUES (2, 8)")
         assert server.sql("SELECT count(*) FROM unbilled ALLOW STALE") == [[0]]
-        assert "empty result" in answer_of(server, "ALTER MATERIALIZED VIEW counted REBUILD")["detail"]
+        assert "empty result" in answer_of(server, "ALTER MATERIALIZED VIEW counted REBUILD WITH CURRENT TABLES")["detail"]
         becomes(lambda: "has no result" in str(server.sql("SELECT error FROM sys.sinks")), True, "the sink waits")
         assert len(hook.counts()) == 5
 
         run(server, "UPDATE work SET steps = '0'", "REFRESH MATERIALIZED VIEW paying",
-            "REFRESH MATERIALIZED VIEW latest", "ALTER MATERIALIZED VIEW counted REBUILD")
+            "REFRESH MATERIALIZED VIEW latest", "ALTER MATERIALIZED VIEW counted REBUILD WITH CURRENT TABLES")
         becomes(lambda: server.sql("SELECT * FROM counted ALLOW STALE"), [[8, 2]], "the rebuilt view")
         becomes(hook.counts, {8: 1, 9: 1}, "the sink goes on")
         server.kill()
@@ -182,7 +182,8 @@ def test_flow_says_that_it_has_joined_a_table_between_truncate_and_load():
         assert unhealthy(server) == {}
         run(server, empty, "INSERT INTO plays VALUES (1)", load)
         assert unhealthy(server) == {"billed": "incomplete", "counted": "incomplete"}
-        run(server, "ALTER STREAM billed ACCEPT PARTIAL JOINS", "ALTER MATERIALIZED VIEW counted REBUILD")
+        run(server, "ALTER STREAM billed ACCEPT PARTIAL JOINS",
+            "ALTER MATERIALIZED VIEW counted REBUILD WITH CURRENT TABLES")
         becomes(lambda: (unhealthy(server), server.sql("SELECT n FROM counted ALLOW STALE")), ({}, [[3]]), "the cure")
 
 

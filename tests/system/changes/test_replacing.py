@@ -176,15 +176,15 @@ def test_replacing_a_rebuild_forgets_deleted_events_and_takes_the_present_table(
         assert server.sql("SELECT * FROM total") == [[5010]]
         with Tail(server, "/v1/views/total/tail") as tail:
             tail.until_live()
-            server.sql("ALTER MATERIALIZED VIEW V REBUILD")
+            server.sql("ALTER MATERIALIZED VIEW V REBUILD WITH CURRENT TABLES")
             assert tail.next()[1]["row"] == {"due": 20}
         server.sql("ALTER MATERIALIZED VIEW total REBUILD")
         settled(server)
         assert server.sql("SELECT * FROM v, total") == [[1, 20, 20]]
-        assert server.sql("SELECT count(*) FROM sys.changes WHERE statement LIKE '%REBUILD'") == [[2]]
+        assert server.sql("SELECT count(*) FROM sys.changes WHERE statement LIKE '%REBUILD%'") == [[2]]
         # CASCADE reaches a reader that is older than the view.
         replace(server, "shown", "SELECT g, due FROM v")
-        server.sql("ALTER MATERIALIZED VIEW v REBUILD")
+        server.sql("ALTER MATERIALIZED VIEW v REBUILD WITH CURRENT TABLES")
         settled(server)
         server.sql("DELETE FROM s WHERE g = 1 CASCADE")
         assert server.sql("SELECT count(*) FROM shown") == [[0]]

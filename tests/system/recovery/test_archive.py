@@ -315,7 +315,7 @@ def test_archive_hold_keeps_expired_events_and_runs_nothing():
                 status = copy.cli("status")
                 assert status.returncode == 0 and b"on hold" in status.stdout.splitlines()[0], status
                 copy.sql("CREATE STREAM IF NOT EXISTS new (n INTEGER)")
-                copy.sql("DELETE FROM s WHERE n = 0")
+                copy.sql("DELETE FROM s WHERE n = 0 KEEP RESULTS")
                 assert copy.sql(COUNT) == [[9]] and not workers_of(copy.pid())
                 copy.kill()
                 copy.start()

@@ -454,7 +454,7 @@ def test_undo_in_another_shard():
         assert node.sql("SELECT n FROM v") == [[3]] and node.sql("SELECT name, shard FROM sys.streams") == [["s", 1]]
         assert node.sql("SELECT name FROM sys.undos ORDER BY 1") == [["s"], ["v"]]
         assert node.sql_answer("CREATE STREAM s (n INTEGER) SHARD 0")[0] == 409
-        node.sql("DELETE FROM s WHERE n = 1")
+        node.sql("DELETE FROM s WHERE n = 1 KEEP RESULTS")
         assert vault.undo(node, "s", "--yes")[1]["s"][0] == 1 and node.sql("SELECT sum(n) FROM s") == [[3]]
         node.sql("DROP STREAM s CASCADE")
         send(node, "s", ['{"n":4}'])  # creates it in shard 0

@@ -337,7 +337,7 @@ def test_undo_lists_every_reader_and_stops_for_wrong_values():
                 "INSERT INTO s VALUES (1, 'placed'), (1, 'shipped')")
             for group, offset in ("billing", 2), ("fresh", 0):
                 assert Wire(kafka_of(server)).commit(group, "s", offset) == 0
-            server.sql("DELETE FROM s WHERE status = 'placed'")
+            server.sql("DELETE FROM s WHERE status = 'placed' KEEP RESULTS")
             said, lines = vault.undo(server, "s", code=6)
             harmed = {"latest", "counts", "files", "ask", "answers", "asked", "billing"}
             assert set(lines) == harmed | {"s", "fresh"} and "go back to old values" in lines["latest"][1]
@@ -349,7 +349,7 @@ def test_undo_lists_every_reader_and_stops_for_wrong_values():
                 run(server, f"CREATE STREAM {name} (id INTEGER, status TEXT, ts TIMESTAMP, EVENT TIME ts) PARTITIONS 1",
                     f"CREATE TABLE {name}_now AS SELECT id, status FROM {name} PRIMARY KEY (id)",
                     f"INSERT INTO {name} VALUES (1, 'placed', {START}), (1, 'shipped', {START + later_ms})",
-                    f"DELETE FROM {name} WHERE status = 'placed'")
+                    f"DELETE FROM {name} WHERE status = 'placed' KEEP RESULTS")
                 vault.undo(server, name, code=code)
                 assert server.sql(f"SELECT status FROM {name}_now") == [["shipped"]]
 

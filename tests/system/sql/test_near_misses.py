@@ -154,7 +154,8 @@ def test_words_skip_added_digits_in_a_query_and_in_a_delete():
         server.sql("INSERT INTO ids SELECT event_id FROM loki_logs")
         assert len(server.sql(f"DELETE FROM ids WHERE id IN {inner} RETURNING id")) == 3
         assert len(server.sql(f"DELETE FROM ids WHERE id NOT IN {inner} RETURNING id")) == 597
-        server.sql("DELETE FROM loki_logs USING failures f WHERE f.event_id = loki_logs.event_id AND ? = 1", params=[1])
+        server.sql("DELETE FROM loki_logs USING failures f WHERE f.event_id = loki_logs.event_id AND ? = 1 "
+                   "KEEP RESULTS", params=[1])
         assert server.sql("SELECT count(*) FROM loki_logs") == [[597]]
 
 

@@ -123,7 +123,7 @@ def test_types_of_flows_are_stored_and_early_flows_keep_their_values() -> None:
             before = server.sql("SELECT count(*) FROM sys.changes")
             server.sql(f"CREATE OR REPLACE {text}")
             assert server.sql("SELECT count(*) FROM sys.changes") == before, text
-        server.sql(f"CREATE OR REPLACE STREAM early AS {select}, x > 6 AS larger, md5('') AS m FROM s")
+        server.sql(f"CREATE OR REPLACE STREAM early AS {select}, x > 6 AS larger, md5('') AS m FROM s FROM NOW")
         server.sql("CREATE STREAM forged AS SELECT x + 1 AS y FROM s SEMANTICS 4 PRINTED ('\"x\" + 1' 'TEXT' AS '7')")
         server.stop()
         server.start()

@@ -204,5 +204,5 @@ def test_view_meaning_messages_about_the_clock_and_delete_are_true():
         assert rows(server, "kinds") == [["x", 1]]
         notes = {row[0]: row[-1] for row in server.sql("DELETE FROM t WHERE k = 'a'")}
         assert notes["kinds"] == "it follows what it reads" and rows(server, "kinds") == []
-        notes = {row[0]: row[-1] for row in server.sql("DELETE FROM s WHERE k = 'a'")}
-        assert notes["kinds"] == "not reached: add CASCADE"
+        notes = {row[0]: row[-1] for row in server.sql("DELETE FROM s WHERE k = 'a' KEEP RESULTS")}
+        assert notes["kinds"] == "not reached: KEEP RESULTS"
