@@ -328,8 +328,9 @@ def test_decimal_overflows_in_flows_are_null_and_counted_once():
         send(server, "s", '{"id":1,"d":9e999}', '{"id":2,"d":9e999}', '{"id":3,"d":3}')
         want = ["highest|0", "products|2", "squares|2", "total|1"]
         comes_to(server, counts, want)
-        for flow in "squares", "products":
-            assert shown(server, f"SELECT x FROM {flow} ORDER BY id") == ["", "", "9"]
+        assert shown(server, "SELECT x FROM products ORDER BY id") == ["", "", "9"]
+        assert shown(server, "SELECT x FROM squares") == ["9"]
+        assert shown(server, "SELECT reason FROM squares_dead_letters") == ["failed_expression"] * 2
         assert shown(server, "SELECT x FROM total") == [""]
         server.kill()
         server.start()

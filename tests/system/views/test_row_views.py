@@ -162,12 +162,14 @@ def test_row_views_a_stream_joins_a_view_as_it_is_and_readers_follow_keep():
         assert "is read by" in refusal(server, "DROP MATERIALIZED VIEW counts")[0]
         assert "kept reads the column" in refusal(
             server, "CREATE OR REPLACE MATERIALIZED VIEW counts AS SELECT count(*) AS n FROM hits")[0]
-        server.sql("CREATE OR REPLACE MATERIALIZED VIEW kept AS SELECT max(hits) AS most FROM counts")
+        server.sql("CREATE OR REPLACE MATERIALIZED VIEW kept AS SELECT max(hits) AS most FROM counts "
+                   "GROUP BY window_start")
         assert server.sql("SELECT * FROM kept") == [[1]]
         plan = "\n".join(row[0] for row in server.sql("EXPLAIN VIEW kept"))
         assert "follows the rows of view counts" in plan and "rows that go are subtracted" in plan, plan
-        server.sql("CREATE OR REPLACE MATERIALIZED VIEW kept AS SELECT k, max(hits) AS most FROM counts GROUP BY k")
-        assert any("groups step 2 by k;" in row[0] for row in server.sql("EXPLAIN VIEW kept"))
+        server.sql("CREATE OR REPLACE MATERIALIZED VIEW kept AS SELECT k, max(hits) AS most FROM counts "
+                   "GROUP BY k, window_start")
+        assert any("groups step 2 by k, window_start;" in row[0] for row in server.sql("EXPLAIN VIEW kept"))
         server.sql("DROP MATERIALIZED VIEW counts CASCADE")
         assert server.sql("SELECT name FROM sys.views") == []
 
