@@ -95,31 +95,17 @@ Error refuse_percentile(const sql::ViewItem& item, AsSteps as_steps) {
 }
 
 // A query groups by the column, and the parser of views has taken the alias.
-Status check_group_names(const record::Stream& stream, const sql::CreateView& view, const syntax::Tree& tree,
-                         const syntax::Select& select, const sql::FindStream& find) {
-    const auto is_column = [&](const std::string& name) {
-        return stream.schema.column(name) >= 0 || std::ranges::any_of(view.joins, [&](const sql::Join& join) {
-                   const record::StreamPtr table = join.only_filters ? nullptr : find(join.name);
-                   return table != nullptr && table->schema.column(name) >= 0;
-               });
+Status check_group_name(const Definitions& present, const sql::CreateView& view, const sql::ViewKey& key) {
+    const auto has_column = [&](const std::string& name) {
+        const record::StreamPtr source = present.source(name);
+        return source != nullptr && source->schema.column(key.alias) >= 0;
     };
-    for (const syntax::Expr* term : select.group_by) {
-        const syntax::Item* const item = select.aliased(*term);
-        if (item == nullptr || item->value == nullptr || !is_column(term->path[0].text)) continue;
-        const std::string& name = term->path[0].text;
-        const std::vector<syntax::Name>& own = item->value->bare().path;
-        const auto is_key = [&name](const sql::ViewKey& key) {
-            return sql::is_same_expression(key.sql, sql::quoted_name(name), {.has_bare_members = false});
-        };
-        if ((!own.empty() && own.size() <= 2 && sql::same_word(own.back().text, name)) ||
-            std::ranges::any_of(view.keys, is_key))
-            continue;
-        return refusal_at(sql::origin_of(view.query.places, static_cast<std::int64_t>(tree.begin(term->span))), name,
-                          " is both a column and the alias of another expression, and a query would group by the "
-                          "column. To group by the expression, write GROUP BY ",
-                          tree.text(item->span), ". To group by the column, choose another alias");
-    }
-    return {};
+    const auto joins_column = [&](const sql::Join& join) { return !join.only_filters && has_column(join.name); };
+    if (key.alias.empty() || (!has_column(view.stream) && std::ranges::none_of(view.joins, joins_column))) return {};
+    return refusal_at(key.alias_position, key.alias,
+                      " is both a column and the alias of another expression, and a query would group by the column. "
+                      "To group by the expression, write GROUP BY ",
+                      key.sql, ". To group by the column, choose another alias");
 }
 
 // A COLLATE inside a comparison has done its work there.
@@ -155,7 +141,7 @@ class ExpiryFinder {
     }
 
   private:
-    // NOLINTNEXTLINE(misc-no-recursion)
+    // NOLINTNEXTLINE(misc-no-recursion): as plan()
     record::StreamPtr find(std::string_view name) {
         const auto [known, is_new] = planned_.try_emplace(lower_ascii(name), present_.source(name));
         const ViewPtr flow = present_.flow(present_.declared_name(name));
@@ -238,31 +224,18 @@ Status check_join_is_said(const Definitions& present, const sql::CreateView& sto
 }
 
 Status check_means_its_query(const Definitions& present, const sql::CreateView& view) {
-    const record::StreamPtr stream = present.stream(view.stream);
-    if (view.is_row_view || asks_for_earlier_rules(view) || stream == nullptr) return {};
-    for (const sql::ViewKey& key : view.keys)
+    if (view.is_row_view || asks_for_earlier_rules(view)) return {};
+    for (const sql::ViewKey& key : view.keys) {
+        TRY(check_group_name(present, view, key));
         TRY(check_no_collation(key.sql, key.places));
+    }
     for (const auto* items : {&view.items, &view.inner_aggregates}) {
         for (const sql::ViewItem& item : *items) {
             TRY(check_no_collation(item.argument_sql, item.places));
             TRY(check_no_collation(item.second_sql, item.second_places));
         }
     }
-    // The grammar of queries lacks the clauses of FROM that only views have, so it gets only the two lists.
-    const std::vector<sql::Token> tokens = TRY(sql::tokenize(view.query.sql));
-    std::string lists = view.query.sql;
-    std::size_t from = 0;
-    int depth = 0;
-    for (std::size_t at = 1; at + 1 < tokens.size(); ++at) {
-        depth += tokens[at].is("(") ? 1 : tokens[at].is(")") ? -1 : 0;
-        if (depth == 0 && from == 0 && tokens[at].is_word("FROM") && !tokens[at - 1].is_word("DISTINCT"))
-            from = tokens[at].position;
-        if (depth == 0 && from > 0 && tokens[at].is_word("GROUP") && tokens[at + 1].is_word("BY"))
-            lists.replace(from, tokens[at].position - from, tokens[at].position - from, ' ');
-    }
-    const auto parsed = syntax::read_query(lists, syntax::Grammar::weir);
-    if (!parsed) return {};
-    return check_group_names(*stream, view, parsed.value().tree, *parsed.value().root->selects[0], finder_in(present));
+    return {};
 }
 
 Status check_new_columns(const Definitions& present, const sql::CreateView& view) {

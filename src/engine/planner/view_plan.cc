@@ -6,6 +6,7 @@
 #include "definitions/tables.h"
 #include "record/calendar.h"
 #include "sql/alter_view.h"
+#include "sql/row_plan.h"
 #include "store/database.h"
 #include "store/expression.h"
 
@@ -306,6 +307,8 @@ Result<ViewPlan> plan_view(const record::Stream& stream, const sql::CreateView& 
         aggregation.keys.push_back({Kind::input, TRY(input_of(key.sql, key.places, type))});
         slot_types.push_back({std::move(type), told_type(key.sql)});
         by_value(aggregation.keys.back().input, slot_types.back().told);
+        aggregation.keys.back().mixes_numbers = statement.semantics >= since::flows_equal_queries &&
+                                                sql::column_of_type({}, slot_types.back().told).is_untyped;
     }
     auto add_aggregate = [&](const sql::ViewItem& item) -> Status {
         stream::AggregateTerm aggregate;

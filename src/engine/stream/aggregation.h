@@ -65,6 +65,7 @@ struct Input {
 struct GroupTerm {
     enum class Kind : std::uint8_t { window_start, window_end, input } kind = Kind::input;
     Input input;
+    bool mixes_numbers = false;  // its expression may give 1 or 1.0, which are then one group
     bool operator==(const GroupTerm&) const = default;
 };
 

@@ -78,6 +78,13 @@ std::string as_create(std::string_view create) {
     return with_verb("CREATE", create);
 }
 
+std::string keeping_results(std::string replacement) {
+    Token token = next_token(replacement, 0);
+    while (token.kind != TokenKind::end && !token.is_word("AS"))
+        token = next_token(replacement, token.end());
+    return replacement.insert(token.position, "KEEP RESULTS ");
+}
+
 std::string as_replacement(std::string_view create) {
     return with_verb("CREATE OR REPLACE", create);
 }

@@ -28,5 +28,7 @@ std::string on_one_line(std::string_view statement);
 // written. The second begins with CREATE OR REPLACE.
 std::string as_create(std::string_view create);
 std::string as_replacement(std::string_view create);
+// Returns a CREATE OR REPLACE VIEW with KEEP RESULTS.
+std::string keeping_results(std::string replacement);
 
 }  // namespace weir::sql

@@ -58,6 +58,9 @@ struct ViewKey {
     enum class Kind : std::uint8_t { window_start, window_end, expression } kind = Kind::expression;
     std::string sql;  // expression text over the stream's columns
     Places places;    // of sql
+    // In the text that was parsed: the alias by which GROUP BY has named this expression. Empty: it has not.
+    std::string alias = {};
+    std::int64_t alias_position = -1;
 };
 
 enum class WindowKind : std::uint8_t { none, tumble, hop, session };

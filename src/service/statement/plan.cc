@@ -593,7 +593,7 @@ class Planner {
         if (proposals.empty()) return proposals;
         // Later steps replace the materialized views that have a copy of it.
         proposals.push_back(proposals[0]);
-        proposals[1].statement = keeping_results(proposals[1].statement);
+        proposals[1].statement = sql::keeping_results(proposals[1].statement);
         return proposals;
     }
 

@@ -232,3 +232,14 @@ def test_a_rollup_that_adds_up_counts_a_backfill_of_removed_windows() -> None:
                 [key[0], len(ns), sum(ns), min(ns), max(ns), sum(ns)] for key, ns in sorted(groups.items())], step
             assert total(server, "overall") == sum(map(sum, groups.values()))
         assert warnings_of(server, "SELECT * FROM days") == ""
+
+
+def test_equal_numbers_of_a_member_are_one_group() -> None:
+    with Server() as server:
+        server.sql("CREATE STREAM s (j JSON, r REAL)")
+        send(server, "s", [{"j": {"x": x}, "r": 2} for x in (1, 1.0, 1.5)])
+        for name, term in ("member", "j ->> 'x'"), ("added", "(j ->> 'x') + 0"):
+            create(server, name, f"SELECT {term} AS x, count(*) AS n FROM s GROUP BY 1")
+            assert rows(server, name) == [[1, 2], [1.5, 1]], term
+        create(server, "typed", "SELECT r * 2 AS x FROM s GROUP BY 1")
+        assert server.sql("SELECT typeof(x) FROM typed") == [["real"]]

@@ -182,3 +182,14 @@ def test_a_rollup_warns_of_an_event_for_a_removed_window() -> None:
             server.sql(statement)
             settled(server)
         assert server.sql("SELECT max(n) FROM months") == [[2]] and warnings_of(server, "SELECT * FROM months") == ""
+
+
+def test_an_alert_fires_when_a_flow_leaves_something_out() -> None:
+    with Server(env={"WEIR_ALERTS_EVERY": "50ms"}) as server:
+        server.sql(SALES)
+        create(server, "v", f"SELECT sum({AMOUNT}) AS n FROM sales")
+
+        def fires() -> Any:
+            send(server, "sales", [{"amount": "1,200", "ts": START}])
+            return server.sql("SELECT 1 FROM sys.conditions WHERE name = 'sys.omissions' AND object = 'v'")
+        wait_for(fires, "the alert")

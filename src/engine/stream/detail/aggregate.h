@@ -74,12 +74,16 @@ struct PlannedInput {
     record::ColumnType type = record::ColumnType::text;
     int expression = -1;                    // of the evaluated ones; -1: reads `column`
     std::size_t text_bytes_max = SIZE_MAX;  // a longer value of a column is NULL
+    bool mixes_numbers = false;             // see GroupTerm
 
     // Of an expression.
     const store::Value& result(const store::Evaluated& evaluated, std::size_t row) const {
         return evaluated.values[row * evaluated.expressions + static_cast<std::size_t>(expression)];
     }
 };
+
+// Equal values of SQL give equal bytes: 1 and 1.0 are one value.
+store::Value one_of_equals(const store::Value& value);
 
 // The caller numbers an expression. `reader` begins the error: invalid_argument (no such column).
 Result<PlannedInput> plan_input(const record::Schema& schema, const Input& input, std::string_view reader);

@@ -26,8 +26,6 @@ struct DistinctInput {
 };
 std::vector<DistinctInput> distinct_inputs(const AggregateLayout& layout);
 
-// Equal values of SQL give equal bytes: 1 and 1.0 are one value.
-store::Value one_of_equals(const store::Value& value);
 // Appends the argument of row i. False: it is NULL, which is not in any set.
 bool write_distinct(KeyWriter& writer, const DistinctInput& input, const GroupedRows& rows, std::size_t i);
 

@@ -22,6 +22,7 @@ namespace weir::stream::detail {
 // ns.
 inline void write_part(KeyWriter& writer, const PlannedInput& part, const record::ColumnBatch& batch, std::uint32_t row,
                        const store::Evaluated* evaluated, std::size_t i) {
+    if (part.mixes_numbers) return writer.add_value(one_of_equals(part.result(*evaluated, i)));
     if (part.expression >= 0) return writer.add_value(part.result(*evaluated, i));
     const record::ColumnData& column = batch.columns[part.column];
     if (column.present[row] == 0) return writer.add_null();
@@ -48,6 +49,7 @@ class KeyPlan {
             keys.parts_.push_back(TRY(plan_input(schema, key.input, "a key")));
             if (key.input.column >= 0) continue;
             keys.parts_.back().expression = static_cast<int>(expressions.size());
+            keys.parts_.back().mixes_numbers = key.mixes_numbers;
             expressions.push_back(key.input.sql);
         }
         return keys;

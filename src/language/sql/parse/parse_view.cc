@@ -449,6 +449,7 @@ class ViewParser {
     Status group_term(const syntax::Expr* term) {
         const Token& where = cursor_.token(term->span.first);
         if (view_.keys.size() == limits::columns_max) return cursor_.error(where, "GROUP BY has at most 200 terms");
+        const syntax::Expr* const written = term;
         if (term->kind == syntax::Kind::number)
             term = TRY(ordinal(where))->value;
         else if (term->path.size() == 1)
@@ -460,6 +461,11 @@ class ViewParser {
         const std::string key = cursor_.key(span);
         if (std::ranges::count(key_texts_, key) > 0) return cursor_.error(where, "GROUP BY names this term twice");
         add_key(span);
+        const std::vector<syntax::Name>& own = term->bare().path;
+        if (written->path.size() == 1 && (own.empty() || !same_word(own.back().text, written->path[0].text))) {
+            view_.keys.back().alias = written->path[0].text;
+            view_.keys.back().alias_position = static_cast<std::int64_t>(where.position);
+        }
         return {};
     }
 

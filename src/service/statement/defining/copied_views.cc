@@ -217,13 +217,6 @@ Status renew_copies(const Run& run, const std::vector<std::string>& statements) 
     return {};
 }
 
-std::string keeping_results(std::string statement) {
-    sql::Token token = sql::next_token(statement, 0);
-    while (token.kind != sql::TokenKind::end && !token.is_word("AS"))
-        token = sql::next_token(statement, token.end());
-    return statement.insert(token.position, "KEEP RESULTS ");
-}
-
 void warn_of_old_copies(const Run& run, const apply::PlainView& view, Outcome& outcome) {
     if (!outcome.summary || !outcome.has_changed) return;
     const std::vector<std::string> readers = views_with_old_copies(run, view);

@@ -32,8 +32,6 @@ std::vector<std::string> old_copies(const Run& run, std::string_view definition)
 Result<std::vector<std::string>> plan_new_copies(const Run& run, const sql::CreatePlainView& create,
                                                  const apply::PlainView& view);
 Status renew_copies(const Run& run, const std::vector<std::string>& statements);  // errors: those of the first to fail
-// Returns a CREATE OR REPLACE VIEW with KEEP RESULTS.
-std::string keeping_results(std::string statement);
 // Names the materialized views that keep another text of a plain view that was just stored. A view without SQL
 // was dropped.
 void warn_of_old_copies(const Run& run, const apply::PlainView& view, Outcome& outcome);
