@@ -75,7 +75,7 @@ def test_topic_mirror_keeps_offsets_for_every_reader_until_it_is_promoted():
         send(old, "t", [110])
         new.sql("ALTER SOURCE old PROMOTE 't'")
         assert send(new, "t", [111]) == (0, 111) and send(new, "emptied", [0])[0] == NO_LEADER
-        new.sql("DELETE FROM t WHERE payload->>'n' = 20")
+        new.sql("DELETE FROM t WHERE payload->>'n' = 20 KEEP RESULTS")
         send(old, "t", [7])
         assert verified(new) == ["different", count, 2, 0, 0]
         assert "since the promotion" in new.sql("SELECT warning FROM sys.sources")[0][0]
@@ -366,7 +366,7 @@ def test_topic_mirror_takes_offsets_that_never_came_for_no_loss():
         new.sql("CREATE OR REPLACE " + wider)
         shows(new, "SELECT n, k FROM v", [[5, "9"]])
 
-        new.sql("DELETE FROM t WHERE key = '8'")
+        new.sql("DELETE FROM t WHERE key = '8' KEEP RESULTS")
         assert "DELETE has removed events of t" in rebuilt() and "skipped" not in page(early)
         assert delete_records(new.kafka, "t", 5) == (5, 0)
         assert "skipped" in page(early) and "FROM RETAINED" in refusal(new, "ALTER MATERIALIZED VIEW v REBUILD")
