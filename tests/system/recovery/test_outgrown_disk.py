@@ -131,13 +131,13 @@ def test_outgrown_disk_of_one_follower_stops_no_view_and_is_ended_by_a_drop() ->
         leader, _, small = cluster.nodes
         cluster.make_leader(leader)
         leader.sql(STREAM)
-        leader.sql(HOPPING.replace("5m", "10m"))
+        leader.sql(HOPPING.replace("5m", "1h"))
         wait_live(leader, "v")
         send_visits(leader)
         wait_until_flow_waits(small)
         small.kill()
         small.start()
-        wait_for(lambda: leader.sql("SELECT count(*) FROM v") == [[144 * EVENTS]], "all rows on the leader")
+        wait_for(lambda: leader.sql("SELECT count(*) FROM v") == [[24 * EVENTS]], "all rows on the leader")
         leader.sql("DROP VIEW v")
         check_goes_on(small)
 

@@ -236,6 +236,7 @@ struct Applier::View {
     ObjectId cause;        // the stream or table whose events caused this flow's latest work
     struct Growth {
         std::uint64_t turn = 0, bytes = 0, checked_bytes = 0;
+        std::uint64_t first_free_bytes = 0;  // of the disk; 0: it has not looked yet
     };
     Growth growth;            // in the present entry (flows/disk_waits.cc)
     bool is_skipped = false;  // by this node, until the committed entry that stops or drops it

@@ -65,9 +65,18 @@ Status Applier::Flows::wait_for_room(View& view, std::uint64_t next_bytes) {
     const std::uint64_t min_bytes = self_.options_.disk_min_bytes;
     const std::uint64_t row_bytes = TRY(uncommitted_bytes());
     const std::uint64_t cached_bytes = static_cast<std::uint64_t>(self_.options_.database.cache_kib) * limits::kib;
-    // Beyond apply's own minimum, this has a margin for the flow's next step.
-    const std::uint64_t spare_bytes = min_bytes + std::clamp(2 * view.growth.bytes, min_bytes / 2, min_bytes) +
-                                      row_bytes + std::min(row_bytes, cached_bytes) + self_.held_bytes_ + next_bytes;
+    const std::uint64_t reserve_bytes = self_.options_.disk_reserve_bytes;
+    if (view.growth.first_free_bytes == 0) {
+        (void)self_.has_disk_space();
+        view.growth.first_free_bytes = space.free_bytes() + 1;
+    }
+    // One entry may not use up a disk that had room, so that senders can go on after a stop. On a nearly full one, the
+    // flow may take all but apply's minimum and a margin for its next step, and senders are refused as usual.
+    const std::uint64_t left_bytes = view.growth.first_free_bytes > reserve_bytes + reserve_bytes / 2
+                                         ? reserve_bytes + min_bytes
+                                         : min_bytes + std::clamp(2 * view.growth.bytes, min_bytes / 2, min_bytes);
+    const std::uint64_t spare_bytes =
+        left_bytes + row_bytes + std::min(row_bytes, cached_bytes) + self_.held_bytes_ + next_bytes;
     const std::int64_t began_us = self_.clock_.monotonic_us();
     std::int64_t stop_at_us = began_us + stop_after_us;
     bool is_storing = self_.checkpoints_.is_running();
@@ -79,7 +88,7 @@ Status Applier::Flows::wait_for_room(View& view, std::uint64_t next_bytes) {
         const std::uint64_t wanted_bytes = spare_bytes + space.owed_bytes(unwritten);
         if (space.free_bytes() >= wanted_bytes) return {};
         // A flow waits before it leaves so little, so another program has taken it. That is no reason to stop a flow.
-        const bool is_filled_by_others = space.free_bytes() < min_bytes / 2;
+        const bool is_filled_by_others = space.free_bytes() < left_bytes / 3;
         if (is_filled_by_others && self_.dirty_bytes() < self_.dirty_bytes_max()) return {};
         if (is_first) {
             obs::log(obs::Level::error, "flow_waits_for_disk",
