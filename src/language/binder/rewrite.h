@@ -72,6 +72,7 @@ struct FieldColumn {
     bool is_id = false;             // it is in the DEDUP KEY
     bool is_event = false;          // JSON FROM '$'
     bool reads_bare_value = false;  // another type FROM '$'
+    bool keeps_misfits = false;     // an event is stored even if its value does not fit
     bool operator==(const FieldColumn&) const = default;
 };
 

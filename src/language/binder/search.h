@@ -40,6 +40,7 @@ struct SearchTerm {
     std::vector<std::string> highlights = {};
     std::string member = {};  // the name that it looks for in each event, which a sample may not know
     std::string warning = {};
+    bool may_match = false;  // despite its warning, because of how some events are stored
 };
 
 struct Search {

@@ -126,7 +126,8 @@ Result<std::string> condition_of_call(const syntax::Tree& tree, const syntax::Ex
         if (is_open && !member.name.empty() && std::ranges::count(out.members, member) == 0)
             out.members.push_back(member);
         if (!term.warning.empty() && out.warnings.size() < warnings_max)
-            add_once(out.warnings, {WarningCode::search_term, term.warning});
+            add_once(out.warnings,
+                     {term.may_match ? WarningCode::unknown_member : WarningCode::search_term, term.warning});
     }
     if (search.may_be_null && !place.is_filter) return concat("coalesce(", search.sql, ", FALSE)");
     return search.sql.starts_with('(') ? search.sql : concat("(", search.sql, ")");

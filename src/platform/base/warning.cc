@@ -99,8 +99,6 @@ DescribedCode described(WarningCode code) {
             return {"not_a_number", WarningClass::doubt};
         case WarningCode::almost_now:
             return {"almost_now", WarningClass::doubt};
-        case WarningCode::other_dialect:
-            return {"other_dialect", WarningClass::doubt};
         case WarningCode::outdated_view:
             return {"outdated_view", WarningClass::doubt};
         case WarningCode::stops_flows:

@@ -58,7 +58,6 @@ enum class WarningCode : std::uint8_t {
     unbound_condition,
     not_a_number,
     almost_now,
-    other_dialect,
     outdated_view,
     stops_flows,
     doubtful_input,

@@ -287,6 +287,7 @@ class SearchCompiler {
         // A topic and a PAIR keep events whose value does not fit its column.
         const FieldColumn* field = find_named(shape_.fields, column.first, &FieldColumn::column);
         if (field == nullptr || field->names.empty() || log_.event.empty()) return SearchCondition{"FALSE"};
+        term().may_match = field->keeps_misfits;
         return has_field(field->names[0], {"is", value, ""}, log_.event);
     }
 
@@ -387,7 +388,8 @@ class SearchCompiler {
         const ShapeColumn* message = shape_column(shape_, log_.message_column);
         if (message != nullptr && (log_.event.empty() || record::message_member(message->first) == nullptr))
             places.push_back(has_field(name, test, sql_of(*message)));
-        if (shape_.is_encoded && log_.event == prefix_ + "_value")
+        term().may_match = shape_.is_encoded && log_.event == prefix_ + "_value";
+        if (term().may_match)
             term().warning = concat(name,
                                     " is not a column, so it is not found in Avro or Protobuf records; add a column "
                                     "for it, or a JSON column FROM '$'");
@@ -505,6 +507,8 @@ std::vector<FieldColumn> field_columns(const record::Schema& schema) {
         if (column.source == record::ColumnSource::header)
             field.names.push_back(concat(record::header_prefix, column.header));
         if (column.match != nullptr && !column.match->pair.empty()) field.names.push_back(column.match->pair);
+        field.keeps_misfits =
+            schema.lenient || schema.keeps_all() || (column.match != nullptr && !column.match->pair.empty());
         fields.push_back(std::move(field));
     }
     return fields;

@@ -173,7 +173,7 @@ Result<Answer> handle_search(const RouteContext& context, const Call& call, cons
     Warnings warnings;
     for (const sql::SearchTerm& term : search.terms) {
         query::UnknownField doubt{term.warning, ""};
-        WarningCode code = WarningCode::search_term;
+        WarningCode code = term.may_match ? WarningCode::unknown_member : WarningCode::search_term;
         const auto unknown =
             term.member.empty() ? std::nullopt : query::unknown_field(*of.stream, of.sample, term.member);
         if (unknown && (!of_query || std::ranges::count(*of_query, unknown->warning, &Warning::text) > 0)) {
