@@ -113,6 +113,9 @@ SELECT t.total, events, count(*) AS n FROM totals t JOIN s USING (country), ever
 --> 20    | 3      | 1
 SELECT x.id, count(*) FROM (SELECT s.id, u.id AS boss FROM users u CROSS JOIN s) x GROUP BY x.boss;
 --> error: neither in GROUP BY
+SELECT id, MAX (n) AS n FROM s HAVING max(s.n) > 0;
+--> id | n
+--> 3  | 30
 SELECT (SELECT id FROM s);
 --> error: several rows
 SELECT (SELECT id FROM s ORDER BY n DESC) AS id;
@@ -152,6 +155,10 @@ SELECT contry FROM s;
 SELECT id FROM s WHERE country = "DE";
 --> error: single quotes: 'DE'
 SELECT * FROM usrs;
+--> error: did you mean users?
+DELETE FROM usrs WHERE true;
+--> error: did you mean users?
+CREATE MATERIALIZED VIEW w AS SELECT count(*) AS n FROM usrs;
 --> error: did you mean users?
 SELECT lenght(k) FROM s;
 --> error: did you mean length()?

@@ -39,7 +39,9 @@ Status check_source(const record::Stream& source, std::int64_t position) {
 Result<record::StreamPtr> source_of(const sql::FlowQuery& query, const sql::FindStream& find) {
     record::StreamPtr source = find(query.stream);
     if (source == nullptr)
-        return Error{Errc::not_found, "there is no stream named " + query.stream, 0, query.stream_position};
+        return with_reason(Reason::no_such_table,
+                           Error{Errc::not_found, "there is no stream named " + query.stream, 0, query.stream_position},
+                           query.stream);
     TRY(check_source(*source, query.stream_position));
     return source;
 }

@@ -967,7 +967,10 @@ Result<Changed> LocalCatalog::create(const sql::CreateView& sent) {
         }
         const auto stream = present->root_stream(statement.stream);
         if (stream == nullptr)
-            return Error{Errc::not_found, "there is no stream named " + statement.stream, 0, statement.stream_position};
+            return with_reason(
+                Reason::no_such_table,
+                Error{Errc::not_found, "there is no stream named " + statement.stream, 0, statement.stream_position},
+                statement.stream);
         if (!statement.is_row_view) TRY(sql::check_time_column(*stream, statement.window));
         if (sent.semantics != 0 && !sent.is_semantics_implied)
             TRY(apply::check_decimal_sources(sent.semantics, TRY(sql::flow_reads(as_written, streams_of(*present))),

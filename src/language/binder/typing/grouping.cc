@@ -208,12 +208,19 @@ void warn_of_loose_column(TypedTree& typed, std::string_view name) {
                "add it to GROUP BY, or write any_value(", name, ")"));
 }
 
-std::set<std::string> aggregates_in(const syntax::Tree& tree, const std::vector<const syntax::Expr*>& results,
-                                    IsAggregate is_aggregate) {
+std::set<std::string> aggregates_in(const syntax::Tree& tree, const Scope& scope,
+                                    const std::vector<const syntax::Expr*>& results, IsAggregate is_aggregate) {
     std::set<std::string> aggregates;
     for (const syntax::Expr* result : results) {
         walk(*result, [&](const syntax::Expr& part) {
-            if (is_aggregate(part)) aggregates.insert(lower_ascii(tree.text(part.span)));
+            // max(n) and MAX (s.n) are the same.
+            const bool is_plain = scope.sources.size() == 1 && part.args.size() == 1 &&
+                                  part.args[0]->kind == Kind::column && part.filter == nullptr &&
+                                  scope.sources[0].find(part.args[0]->path.back().text) != nullptr;
+            if (is_aggregate(part))
+                aggregates.insert(concat(
+                    part.text, "(",
+                    lower_ascii(is_plain ? std::string_view(part.args[0]->path.back().text) : tree.text(part.span))));
             return !is_aggregate(part);
         });
     }
@@ -236,7 +243,7 @@ std::vector<const syntax::Expr*> hidden_aliases(const syntax::Tree& tree, const 
     for (const syntax::Item& item : select.items)
         if (item.value != nullptr) results.push_back(item.value);
     if (select.having != nullptr) results.push_back(select.having);
-    const std::set<std::string> aggregates = aggregates_in(tree, results, is_aggregate);
+    const std::set<std::string> aggregates = aggregates_in(tree, scope, results, is_aggregate);
     if ((!aggregates.empty() || !select.group_by.empty()) && !is_one_extreme(aggregates))
         GroupedColumns(tree, scope, select, is_aggregate).find_hidden_aliases(clause, found);
     return found;
@@ -262,7 +269,7 @@ void warn_of_ungrouped(TypedTree& typed, const Scope& scope, const syntax::Selec
     if (select.having != nullptr) results.push_back(select.having);
     for (const syntax::Sort& sort : order_by)
         if (select.aliased(sort.value->bare()) == nullptr) results.push_back(sort.value);
-    const std::set<std::string> aggregates = aggregates_in(typed.tree(), results, is_aggregate);
+    const std::set<std::string> aggregates = aggregates_in(typed.tree(), scope, results, is_aggregate);
     if (aggregates.empty() && select.group_by.empty()) return;
     const bool picks_a_row = is_one_extreme(aggregates);
     const GroupedColumns grouped(typed.tree(), scope, select, is_aggregate);

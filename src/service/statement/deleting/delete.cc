@@ -209,7 +209,8 @@ class Deletion {
                               " is a plain view, which stores nothing: delete from what it reads");
         const bool is_late = suffix == sql::late_suffix;
         if (owner == nullptr || (is_late && all_->flow(owner->name) == nullptr))
-            return make_error(Errc::not_found, "there is no stream, table or view named ", name);
+            return with_reason(Reason::no_such_table,
+                               make_error(Errc::not_found, "there is no stream, table or view named ", name), name);
         Doomed doomed{concat(owner->name, suffix), is_late ? "late rows" : "dead letters", owner->id};
         TRY(is_late ? search_.find_rows(doomed, nullptr) : search_.find_dead_letters(doomed));
         if (!doomed.offsets.empty() && !is_late && is_any_disk_full(run_.context))
