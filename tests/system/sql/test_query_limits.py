@@ -171,7 +171,7 @@ def test_a_parameter_can_be_as_large_as_an_event() -> None:
         assert session.execute("DELETE FROM t WHERE k = ANY(%s)", [keys]).rowcount == 5000
         assert "65535" in server.sql_answer("SELECT 1", params=[1] * 200_000)[2].decode()
         assert "16777216" in failure(session, "SELECT '" + "x" * 20_000_000 + "'")
-        assert "16777216" in failure(session, "SELECT %s", ["x" * 20_000_000])
+        assert "16777216" in failure(session, "SELECT %s", [["x" * 20_000_000]])
         assert session.execute("SELECT count(*) FROM t").fetchall() == [(2,)]
 
 
