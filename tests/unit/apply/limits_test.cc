@@ -50,6 +50,7 @@ TEST_CASE(
     const ViewTables want = tables_of(b, live);
     CHECK(b.rows("SELECT late > 0, open_groups <= 20, seen FROM _views") == "1|1|264");
     CHECK(b.rows("SELECT state FROM _objects WHERE kind = 'view'") == "live");
+    CHECK(b.rows("SELECT reason, listed > 0 FROM _omissions") == "closed_window|1");
     const auto built = b.make(log::ObjectKind::view, "w", std::string(by_id).replace(25, 1, "w").c_str(), id);
     b.make_live();
     CHECK(tables_of(b, built) == want);

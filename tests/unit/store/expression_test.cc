@@ -49,6 +49,32 @@ std::string eval(const std::string& sql, std::vector<std::uint32_t> rows = {}, U
     return joined;
 }
 
+// The rows of the sample that fail, each with its reason.
+std::string failures_in(const std::string& sql) {
+    const auto expression = Expression::compile(sample_schema(), {sql}, Use::again, {}, semantics_newest).value();
+    Evaluated out;
+    REQUIRE(expression->evaluate(sample_batch(), {}, out));
+    std::string joined;
+    for (const Evaluated::Failure& failure : out.failures)
+        append_all(joined, joined.empty() ? "" : ", ", failure.row, ' ', record::omission_name(failure.why));
+    return joined;
+}
+
+TEST_CASE("expression: it names the rows that fail, unless a condition is decided without the failure") {
+    const auto f = [](const std::string& sql, const std::string& want) {
+        INFO(sql);
+        CHECK(failures_in(sql) == want);
+    };
+    f("weir_number(status)", "");
+    f("weir_number(path)", "0 not_a_number, 1 not_a_number");
+    f("weir_number_quietly(path)", "");
+    f("status + weir_number('many')", "0 not_a_number, 1 not_a_number, 2 not_a_number");
+    f("json_extract(doc, '$.k')", "1 failed");
+    f("(weir_number(path) > 1 AND status = 404) IS TRUE", "1 not_a_number");
+    f("(weir_number(path) > 1 OR status = 404) IS TRUE", "0 not_a_number");
+    f("(status = 200 AND json_extract(doc, '$.k[0]') = 1) IS TRUE", "");
+}
+
 // The same by a query over a table of the same rows, as its user sees them.
 std::string queried(const std::string& sql) {
     static const detail::Connection db = [] {

@@ -352,9 +352,10 @@ const std::vector<NexmarkQuery>& nexmark_views() {
         {"q3", "who sells in one category, in three states", "",
          "SELECT p.name, p.city, p.state, a.id FROM offers a JOIN sellers p ON p.id = a.seller", local_offers,
          Reads::persons_and_auctions, "SELECT * FROM result",
-         Parts{"CREATE TABLE offers AS SELECT id, seller FROM auction WHERE category = 10 PRIMARY KEY (id)",
+         Parts{"CREATE TABLE offers AS SELECT id, seller FROM auction WHERE category = 10 PRIMARY KEY (id) DELETE WHEN "
+               "false",
                "CREATE TABLE sellers AS SELECT id, name, city, state FROM person WHERE state IN ('OR', 'ID', 'CA') "
-               "PRIMARY KEY (id)"}},
+               "PRIMARY KEY (id) DELETE WHEN false"}},
         {"q4", "the average winning price of each category", "an auction is open for at most a minute, which all are",
          "SELECT category, avg(won) AS average FROM (SELECT id, category, max(price) AS won FROM valid "
          "GROUP BY id, category) GROUP BY category",

@@ -237,7 +237,11 @@ Result<std::string> Applier::Flows::plan_recount(Repair& repair, const EventRang
         if (!plan.windows.is_all_time()) {
             span.first_ms = stream::row_window_start(key).value_or(INT64_MIN);
             span.last_ms = std::max(plan.windows.end_ms(span.first_ms), INT64_MIN + 1) - 1;
-            if (!view.op->has_taken_all(span.first_ms))
+            // A replacement can have a window open again that a rollup has let expire.
+            const auto has_it_expired = [&span](const View* reader) {
+                return reader->is_rollup() && span.first_ms < reader->rows->progress().expired_before_ms;
+            };
+            if (!view.op->has_taken_all(span.first_ms) || std::ranges::any_of(view.readers, has_it_expired))
                 return concat("its window that starts at ", record::format_rfc3339(span.first_ms), " is closed");
         } else if (bucket && stream::row_key_values(key, values, scratch) && *bucket < values.size() &&
                    values[*bucket].type == store::ValueType::integer) {
