@@ -128,7 +128,7 @@ def test_postgres_dialect_gives_the_seconds_of_a_time_as_an_integer() -> None:
 
 
 def test_postgres_dialect_takes_long_arrays_as_parameters() -> None:
-    """Together the values have more bytes than a statement may have."""
+    """Such an array stays a parameter, and is not written into the statement."""
     ids = [str(uuid.UUID(int=i)) for i in range(3000)]
     start = datetime.datetime(2026, 3, 1, tzinfo=datetime.timezone.utc)
     with PostgresServer() as server, connect(server.postgres) as session:

@@ -92,8 +92,8 @@ TEST_CASE("A statement may come gzip or zstd") {
     f("gzip", gzipped("CREATE STREAM s (a TEXT)"), 200, "applied_index");
     f("gzip", "SELECT 1", 400, "Content-Encoding is gzip, and the body is not");
     // What is small on its way is held to the route's bound all the same.
-    f("gzip", gzipped(std::string(2 << 20, ' ')), 413, "1 MiB inflated");
-    f("zstd", zstded(std::string(2 << 20, ' ')), 413, "1 MiB inflated");
+    f("gzip", gzipped(std::string(17 << 20, ' ')), 413, "16 MiB inflated");
+    f("zstd", zstded(std::string(17 << 20, ' ')), 413, "16 MiB inflated");
 }
 
 TEST_CASE("Errors of a query") {
@@ -118,7 +118,7 @@ TEST_CASE("Errors of a query") {
     f(Errc::too_large, -1, 413, "too_large");
     CHECK(door.ask(ask_sql("SELEC 1")).status == 400);
     CHECK(door.ask(ask_sql("")).status == 400);
-    CHECK(door.ask(ask_sql(std::string(100'001, ' '))).status == 413);
+    CHECK(door.ask(ask_sql("CREATE STREAM s" + std::string(100'001, ' '))).status == 413);
     door.catalog.shard.is_ready = false;
     CHECK(has(door.ask(ask_sql("SELECT 1")).body, "\"code\":\"recovering\""));
 }
