@@ -654,6 +654,10 @@ class Planner {
         }
         if (alterations.empty() || !next || view_difference(present, next.value(), wanted) != sql::ViewDifference::none)
             return none;
+        // An ALTER cannot say that a new column has no time zone.
+        for (const sql::AlterView& alter : alterations)
+            for (const sql::AlterView::Added& added : alter.added)
+                if (sql::Origin::of(wanted.origin).type_of(added.name) == sql::OriginType::timestamp) return none;
         const sql::AlterView& first = alterations.front();
         Proposal proposal{"alter", sql::alter_text(first)};
         const std::vector<apply::InputChange> changes = apply::input_changes(present, view, past_of_);

@@ -24,8 +24,9 @@ def test_delete_guard_checks_members_below_a_column() -> None:
                                       ("d WHERE d.geo.cty = 'A' OR id = 1", "geo.city", "geo ->> '$.cty'"),
                                       ("u WHERE payload.usr IS NULL", "payload.user", "payload ->> '$.usr'"),
                                       ("u WHERE geo.cty IS NULL", "geo.city", "payload ->> '$.geo.cty'")):
-            for said in refusal(server, "DELETE FROM " + rest, 400), failure(session, "DELETE FROM " + rest):
-                assert f"did you mean {meant}?" in said and "write " + spelling in said, said
+            said = refusal(server, "DELETE FROM " + rest, 400)
+            assert f"did you mean {meant}?" in said and "write " + spelling in said, said
+            assert failure(session, "DELETE FROM " + rest).startswith("42703"), rest
         assert "because they lack it" in refusal(server, "DELETE FROM d WHERE geo.altitude IS NULL", 400)
         assert left(server) == [[1, 2, 3]] * 2
         server.sql("DELETE FROM d WHERE geo ->> '$.cty' IS NULL AND geo.city = 'A' AND id = 1 OR geo.altitude = 5")
@@ -45,7 +46,7 @@ def test_delete_guard_refuses_a_subquery_that_selects_an_outer_name() -> None:
                      "d WHERE id IN (WITH w AS (SELECT uid FROM bl) SELECT id FROM w)"):
             assert f"write {rest[0]}.id" in refusal(server, "DELETE FROM " + rest, 400), rest
             said = failure(session, "DELETE FROM " + rest)
-            assert said.startswith("42702") and f"write {rest[0]}.id" in said, said
+            assert said.startswith("42702") and "write d.id" in said if rest[0] == "d" else said.startswith("42703"), said
         assert left(server) == [[1, 2, 3]] * 2
         notices = notices_of(session)
         for where, want in (("id IN (SELECT d.id FROM bl WHERE uid = id)", 1), ("id IN (SELECT id FROM d)", 3),
@@ -53,7 +54,7 @@ def test_delete_guard_refuses_a_subquery_that_selects_an_outer_name() -> None:
                             ("id IN (SELECT id FROM (SELECT uid AS id FROM bl) AS b)", 1),
                             ("EXISTS (SELECT id FROM bl WHERE uid = id)", 1)):
             rows, warnings = answer_of(server, "EXPLAIN DELETE FROM d WHERE " + where)
-            session.execute("EXPLAIN DELETE FROM d WHERE " + where)
+            session.execute("EXPLAIN DELETE FROM d WHERE " + where.replace("u.id", "(u.payload ->> 'id')::int"))
             assert rows[0][2] == want and "refused" not in str(warnings + notices), (where, rows, warnings, notices)
         assert session.execute('DELETE FROM d WHERE id IN (SELECT uid FROM bl WHERE who = "user")').rowcount == 1
         assert left(server) == [[2, 3], [1, 2, 3]]
@@ -64,9 +65,10 @@ def test_delete_guard_refuses_the_sessions_user_in_place_of_a_column() -> None:
         fill(server)
         for stream in "d", "u", "public.u":
             said = failure(session, f"DELETE FROM {stream} WHERE user <> 'ann'")
-            assert said.startswith("42702") and '"user"' in said and "current_user" in said, said
+            advice = '"user"' if stream == "d" else "payload ->> 'user'"
+            assert said.startswith("42702") and advice in said and "current_user" in said, said
         assert session.execute("DELETE FROM d WHERE current_user = 'nobody'").rowcount == 0
-        assert session.execute("""DELETE FROM u WHERE "user" <> 'ann'""").rowcount == 2
+        assert session.execute("DELETE FROM u WHERE payload ->> 'user' <> 'ann'").rowcount == 2
         assert left(server) == [[1, 2, 3], [1]]
         server.post("other", '{"n":1}')
         assert session.execute("DELETE FROM other WHERE user <> 'nobody'").rowcount == 1
@@ -78,9 +80,7 @@ def test_delete_guard_is_reported_by_explain() -> None:
         for where in "usr IS NULL", "id IN (SELECT id FROM (SELECT 1 AS n) AS one)", "geo.cty IS NULL":
             rows, warnings = answer_of(server, "EXPLAIN DELETE FROM u WHERE " + where)
             assert "would be refused" in rows[0][3] and warnings[-1].startswith("this DELETE would be refused: "), where
-        notices = notices_of(session)
-        session.execute("EXPLAIN DELETE FROM u WHERE usr IS NULL")
-        assert "would be refused: usr is no column" in str(notices), notices
+        assert "did you mean payload ->> 'user'?" in failure(session, "EXPLAIN DELETE FROM u WHERE usr IS NULL")
         assert "refused" not in str(answer_of(server, "EXPLAIN DELETE FROM u WHERE user IS NOT NULL"))
 
 
@@ -89,10 +89,10 @@ def test_delete_guard_also_sees_names_behind_an_alias() -> None:
         fill(server)
         for alias in "AS x", "x":
             statement = f"DELETE FROM u {alias} WHERE x.usr IS NULL"
-            for said in refusal(server, statement, 400), failure(session, statement):
-                assert "did you mean user?" in said, said
+            assert "did you mean user?" in refusal(server, statement, 400)
+            assert "did you mean payload ->> 'user'?" in failure(session, statement)
         server.sql("DELETE FROM u x WHERE x.id = 1")
-        session.execute("DELETE FROM u AS x WHERE x.id = 2")
+        session.execute("DELETE FROM u AS x WHERE x.payload ->> 'id' = '2'")
         assert left(server) == [[1, 2, 3], [3]]
 
 

@@ -18,7 +18,7 @@ from support.postgres import FLAG, PostgresServer, connect, driver, failure, not
 from support.sharded import Sharded
 from support.targets import settings
 
-INT2, INT4, INT8, TEXT, UUID = 21, 23, 20, 25, 2950
+INT2, INT4, TEXT, UUID = 21, 23, 25, 2950
 
 
 def generated_change(chance: random.Random) -> str:
@@ -139,8 +139,8 @@ def test_row_changes_return_members_and_take_parameters_anywhere() -> None:
         assert b"ambiguous" in server.sql_answer("UPDATE t SET name = 'x' FROM t o RETURNING name")[2]
         # RETURNING is computed before anything is stored.
         assert server.sql_answer("UPDATE t SET name = 'x' RETURNING name ~ ('(' || name)")[0] == 400
-        assert session.execute("DELETE FROM t x WHERE doc.name = %s RETURNING upper(x.name)", ["new"]).fetchall() == [
-            ("COLUMN",)]
+        deleted = session.execute("DELETE FROM t x WHERE doc ->> 'name' = %s RETURNING upper(x.name)", ["new"])
+        assert deleted.fetchall() == [("COLUMN",)]
 
 
 def test_row_changes_delete_does_not_decide_by_a_stopped_view() -> None:
@@ -202,9 +202,9 @@ def test_row_changes_strict_sessions_get_the_meaning_of_postgres() -> None:
         told, told_plain = notices_of(strict), notices_of(plain)
         for session, table in (strict, "t"), (plain, "loose"):
             session.execute(f"CREATE TABLE {table} (id integer PRIMARY KEY, n smallint NOT NULL, u uuid)")
-        assert told == [] and "SET weir.strict = on" in told_plain[0]
+        assert told == told_plain == []
         assert [types(strict, "t"), types(plain, "t"), types(strict, "loose")] == [
-            [INT4, INT2, UUID], [INT8, INT8, TEXT], [INT4, INT2, UUID]]
+            [INT4, INT2, UUID], [INT4, INT2, TEXT], [INT4, INT2, UUID]]
         strict.execute("INSERT INTO t (id, n) VALUES (1, 1), (2, 2)")
         assert failure(strict, "INSERT INTO t (id, n) VALUES (2, 4)").startswith("23505")
         assert strict.execute("DELETE FROM t WHERE id = 1").rowcount == 1

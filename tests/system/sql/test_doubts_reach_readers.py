@@ -6,7 +6,7 @@ from pathlib import Path
 from typing import Any
 
 from support import harness
-from support.postgres import PostgresServer, connect
+from support.postgres import PostgresServer, connect, failure
 from support.statements import refusal
 from support.stored_sql import Keyed, answer_of, read, run, token_for
 
@@ -167,16 +167,15 @@ def test_doubts_parameters_that_are_amounts_compare_as_numbers() -> None:
 
 
 def test_doubts_a_refreshed_view_from_psql_has_the_types_of_its_query() -> None:
-    query = ("SELECT k, age(max(ts), min(ts)) AS span, max(ts)::time AS clock, sum(n) AS total, count(*) AS c, "
+    query = ("SELECT k, max(ts) - min(ts) AS span, max(ts)::time AS clock, sum(n) AS total, count(*) AS c, "
              "max(n)::float8 AS most, max(ts)::date AS day, bool_or(n > 2) AS has_more FROM s GROUP BY k")
     reader = "SELECT k, span, clock, total, total / c, most / 2, day, has_more FROM "
     with PostgresServer() as server, connect(server.postgres) as session:
         server.sql(STREAM)
         server.sql("INSERT INTO s (k, n, ts) VALUES ('a', 2, '2026-01-01T10:00:00Z'), ('a', 3, '2026-03-04T11:30:00Z')")
-        notices: list[str] = []
-        session.add_notice_handler(lambda notice: notices.append(notice.message_primary))
+        months = "CREATE MATERIALIZED VIEW v AS SELECT age(max(ts), min(ts)) FROM s REFRESH EVERY 1h"
+        assert "cannot keep the months" in failure(session, months)
         session.execute(f"CREATE MATERIALIZED VIEW v AS {query} REFRESH EVERY 1h")
-        assert any("30 days for each month" in notice for notice in notices), notices
         want, got = session.execute(f"{reader}({query}) q"), session.execute(reader + "v")
         assert [column.type_code for column in got.description] == [column.type_code for column in want.description]
         assert got.fetchall() == want.fetchall()

@@ -179,8 +179,8 @@ bool Translator::mistakes_user(const Relation& relation, std::size_t token) {
     const char* const kind = is_column ? "column" : "member";
     fail(token, Reason::ambiguous_column,
          concat("user without quotes is the session's user, but ", relation.name, " has a ", kind,
-                " of that name. Nothing was changed. Write \"user\" for the ", kind,
-                ", or current_user for the session's user"));
+                " of that name. Nothing was changed. Write ", is_column ? "\"user\"" : "payload ->> 'user'",
+                " for the ", kind, ", or current_user for the session's user"));
     return true;
 }
 
