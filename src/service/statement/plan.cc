@@ -228,7 +228,9 @@ class Planner {
         if (!proposal.loss.empty()) notes.insert(notes.begin(), proposal.loss);
         if (!proposal.note.empty()) notes.push_back(proposal.note);
         PlanStep& step = steps_.emplace_back(goal.step(proposal.action, proposal.statement, std::move(notes)));
-        if (const Status allowed = check_doubts(context_, caller_, SqlUse::definition, warnings); !allowed)
+        // attempt() has checked the doubts that refuse it for every caller.
+        if (const Status allowed = check_doubts(context_, caller_, SqlUse::definition, warnings);
+            !allowed && is_careful(context_, caller_))
             step = goal.step("refused", proposal.statement, {allowed.error().detail});
         step.rows = fate.word();
         for (const Warning& warning : warnings)

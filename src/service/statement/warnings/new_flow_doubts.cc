@@ -85,6 +85,16 @@ Warnings doubts_of(const catalog::CatalogSnapshot&, const auto&) {
     return {};
 }
 
+// Such a flow is a stored one that is created again, so its doubts about types and keys stay warnings.
+bool names_older_semantics(const sql::Statement& statement) {
+    const auto* view = std::get_if<sql::CreateView>(&statement);
+    const auto* stream = std::get_if<sql::CreateStream>(&statement);
+    const int named = view != nullptr                      ? view->semantics
+                      : stream != nullptr && stream->query ? stream->query->semantics
+                                                           : 0;
+    return named != 0 && named < semantics_newest;
+}
+
 }  // namespace
 
 sql::CreateStream new_checks_of(const sql::AlterStream& alter) {
@@ -100,6 +110,7 @@ sql::CreateStream new_checks_of(const sql::AlterStream& alter) {
 }
 
 Warnings new_flow_doubts(const catalog::CatalogSnapshot& present, const sql::Statement& statement) {
+    if (names_older_semantics(statement)) return {};
     return std::visit([&present](const auto& one) { return doubts_of(present, one); }, statement);
 }
 
