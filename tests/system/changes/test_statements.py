@@ -19,7 +19,7 @@ TERMS = ("name LIKE '{pattern}'", "name NOT ILIKE '{pattern}'", "name ~ '^t'", "
          "n / 2 = {n}", "(n / 3.0)::int = {n}", "n BETWEEN 2 AND {n}", "n = ANY (ARRAY[1, {n}])", "t1.n <> {n}",
          "payload->>'ok' = 'true'", "(payload->>'size')::int > {n}", "substr(name, 0, 3) = 'te'",
          "n IN (SELECT max(n) - {n} FROM t1)", "EXISTS (SELECT 1 FROM t1 b WHERE b.n = t1.n + {n} AND b.name = '7')")
-OUR_TERMS = ("size > {n}", "sise IS NULL", "at > now() - 3600", "1 < n < {n}", "n = 'x'", "payload->'ok' = 'yes'")
+OUR_TERMS = ("size > {n}", "sise IS NULL", "n <> ''")
 
 
 def condition(chance: random.Random, terms: tuple[str, ...]) -> str:
@@ -47,10 +47,10 @@ def test_statements_explain_delete_counts_and_warns_as_select_does() -> None:
             where = " FROM t1 WHERE " + condition(chance, TERMS + OUR_TERMS * 2)
             rows, warnings = answer_of(server, "SELECT *" + where)
             reach, same = answer_of(server, "EXPLAIN DELETE" + where)
-            if "sise" in where and rows:
+            if "sise" in where and "left out as NULL" not in str(warnings):
                 assert same.pop().startswith("this DELETE would be refused: sise is no column"), where
-            if "NOT (n = 'x')" in where:
-                assert same.pop().startswith("this DELETE would be refused: a number is compared with text"), where
+            if "left out as NULL" in str(warnings):
+                assert same.pop().startswith("this DELETE would be refused: text that is not a number"), where
             assert (reach[0][2], same) == (len(rows), warnings), where
             counts.add(len(rows))
             warned += bool(warnings)

@@ -174,8 +174,8 @@ def test_errors_and_warnings_name_our_spelling():
             assert warning in json.loads(server.sql_answer(text)[2])["detail"], text
         assert b"'1,200.50'" in server.sql_answer("SELECT -value FROM json_each('[\"1,200.50\"]')")[2]
         for output in ("table", "csv"):
-            done = server.cli("sql", "SELECT count(*) FROM o WHERE ts > now() - 3600", "-o", output)
-            assert done.returncode == 0 and "INTERVAL '3600 seconds'" in str(done.stderr), done
+            done = server.cli("sql", "SELECT count(*) FROM o WHERE ts > now() - 1200", "-o", output)
+            assert done.returncode == 0 and "INTERVAL '1200 seconds'" in str(done.stderr), done
 
 
 def test_a_view_gives_the_rows_of_the_same_query():
