@@ -15,7 +15,8 @@ interface Sink {
 }
 
 const subjectsSql = "SELECT DISTINCT subject FROM sys.schemas ORDER BY subject";
-const ownerSql = (name: string) => `SELECT customer_column FROM sys.customer_access WHERE access = 'per customer' AND name = ${quote(name)}`;
+const ownerSql = (name: string) =>
+  `SELECT customer_column FROM sys.customer_access WHERE access = 'per customer' AND name = ${quote(name)}`;
 
 // Splits at the separators that are outside quotes and parentheses.
 function split(text: string, separator: string): string[] {
