@@ -101,8 +101,7 @@ def test_tombstones_a_table_from_a_topic_has_the_last_record_of_each_key():
         server.start()
         for table in "live", "built", "again":
             becomes(lambda name=table: rows(name), wanted, table)
-        notes = {row[0]: row[3] for row in server.sql("EXPLAIN DELETE FROM t WHERE _key = x'ff00' CASCADE")}
-        assert notes["live"].startswith("not reached") and "key_bytes" in notes["live"], notes
+        assert ["live", "table", 1, None] in server.sql("EXPLAIN DELETE FROM t WHERE _key = x'ff00' CASCADE")
         assert ["live", "table", 1, None] in server.sql("DELETE FROM live WHERE key_bytes = x'ff00'")
         assert is_healthy(server)
 
