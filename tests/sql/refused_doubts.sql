@@ -184,6 +184,40 @@ CREATE MATERIALIZED VIEW w AS SELECT payload ->> '$.contry' AS a, coupon, count(
 CREATE VIEW x AS SELECT id FROM raw JOIN users ON users.name = raw.country;
 --> error: is ambiguous
 
-SELECT count(*) AS n FROM s;
+-- Times in members, and other ways to ask for an age.
+CREATE STREAM loose (payload JSON FROM '$');
+INSERT INTO loose VALUES ('{"day": "2026-01-01", "packed": "20260101"}'), ('{"day": "2026-03-09", "packed": "20260309"}');
+SELECT count_if(day < '20260301') AS days, count_if(packed < '20260301') AS packed,
+  count_if(substr(day, 1, 10) BETWEEN '20260301' AND '20260331') AS texts FROM loose;
+--> days | packed | texts
+--> 1    | 1      | 1
+DELETE FROM loose WHERE day < 'yesterday';
+--> error: would be compared as text
+DELETE FROM loose WHERE day > '03/01/2026';
+--> error: would be compared as text
+DELETE FROM loose WHERE now() - day > 3000d;
+--> error: now() - x::timestamp
+DELETE FROM loose WHERE now() - day::timestamp > 3000d;
+--> changed: 0
+DELETE FROM s WHERE current_date - ts > 30;
+--> error: is milliseconds
+DELETE FROM s WHERE now() - ts > '30';
+--> error: is milliseconds
+DELETE FROM s WHERE (now() - ts) / 86400 > 30;
+--> error: is milliseconds
+DELETE FROM s WHERE ts < now() - CAST(30 AS INTERVAL);
+--> error: is milliseconds
+DELETE FROM s WHERE ts < 20260301000000;
+--> error: write a date as
+DELETE FROM s WHERE day < 'null';
+--> error: write a date as
+DELETE FROM s WHERE EXISTS (SELECT 1 FROM users WHERE id = id);
+--> error: compared with itself
+SELECT date_trunc('month', day) AS day, count(*) FROM s GROUP BY day;
+--> error: GROUP BY 1
+SELECT date(ts) AS day, count(*) FROM s GROUP BY day;
+--> error: GROUP BY 1
+
+SELECT count(*) AS n FROM s WHERE (id > 0) = 'yes';
 --> n
 --> 3

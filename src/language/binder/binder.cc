@@ -1459,9 +1459,13 @@ class Binder {
         const bool is_raw_time = column.is_event_time || (!source->table.empty() && column.bucket.size.empty() &&
                                                           column.type.is(of::stamp | of::microseconds));
         const bool is_coarser = !bucket_of(value).size.empty() || value.type.is(of::date);
-        typed_.warn(is_raw_time && is_coarser ? WarningCode::misleading_syntax : WarningCode::shadowed_alias,
-                    concat("GROUP BY ", name, " groups by the table's column, not by the expression that is named ",
-                           name, "; for that, write its number, such as GROUP BY ", *output + 1));
+        const std::string size = bucket_of(value).size;
+        const bool spans_days = !source->table.empty() && column.type.is(of::date) && column.bucket.size != size &&
+                                !size.empty() && size != "1d";
+        typed_.warn(
+            (is_raw_time && is_coarser) || spans_days ? WarningCode::misleading_syntax : WarningCode::shadowed_alias,
+            concat("GROUP BY ", name, " groups by the table's column, not by the expression that is named ", name,
+                   "; for that, write its number, such as GROUP BY ", *output + 1));
     }
 
     // A group of 9 and "9" shows one of the two, because its item stays as it is. A flow keeps them apart: its rows

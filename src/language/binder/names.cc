@@ -344,6 +344,16 @@ class NameJudge {
         if (a.identities.empty() || b.identities.empty()) return;
         const bool is_call = whole.kind == Kind::call || whole.is(syntax::Op::subtract);
         const bool has_one_input = a.identities.size() == 1 && a.identities == b.identities;
+        // With one table, `id = id` only asks for a value. Otherwise one side was meant for another table.
+        if (whole.is(syntax::Op::equal) && is_in_condition_[whole.token] && has_one_input && left.path.size() == 1 &&
+            right.path.size() == 1 && same_word(left.path[0].text, right.path[0].text) && !a.written.empty() &&
+            sees_several_tables(*a.written[0]->select)) {
+            faulty_.insert(a.written[0]);
+            return found_.push_back(
+                {Warning(WarningCode::self_comparison, concat("both sides of ", tree_.text(whole.span),
+                                                              " are the same column, so a value is compared with "
+                                                              "itself; write each with its table, or IS NOT NULL"))});
+        }
         if (a.identities == b.identities && (!is_call || is_in_condition_[whole.token])) {
             const bool is_same = bound_text(left) == bound_text(right);
             const NameUse* use = other_spelling(a, b);
@@ -368,6 +378,13 @@ class NameJudge {
             if (use.member.empty())
                 add(WarningCode::unbound_condition, use, &rival,
                     concat("the condition compares ", meaning_of(use), " with itself, so every row could match"));
+    }
+
+    bool sees_several_tables(const Select& select) const {
+        const auto is_around = [&select](const Expr& expr) {
+            return expr.query != nullptr && std::ranges::count(expr.query->selects, &select) > 0;
+        };
+        return syntax::tables_of(select.from).size() > 1 || std::ranges::any_of(tree_.exprs, is_around);
     }
 
     // Whether the author may have meant something else by the name. That is not so in `lower(email) <> users.email`

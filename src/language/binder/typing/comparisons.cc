@@ -36,6 +36,25 @@ bool says_time(const Node* literal) {
     return record::parse_time(literal->text) && !record::number_of_text(literal->text);
 }
 
+// Such as 20260310, or with a time of day 20260310120000.
+bool is_packed_date(std::string_view digits) {
+    return (digits.size() == 8 || digits.size() == 12 || digits.size() == 14) && is_digits(digits) &&
+           (digits.starts_with("19") || digits.starts_with("20")) && digits.substr(4, 2) >= "01" &&
+           digits.substr(4, 2) <= "12" && digits.substr(6, 2) >= "01" && digits.substr(6, 2) <= "31";
+}
+
+// Whether it names a time in a way that no text sorts by, such as 'yesterday' or '12/09/2026'.
+bool is_unsorted_time(const std::string& written) {
+    const std::string text = lower_ascii(written);
+    if (text == "yesterday" || text == "today" || text == "tomorrow" || text.starts_with("now(")) return true;
+    const std::size_t first = text.find_first_not_of("0123456789");
+    if (first == 0 || first > 2 || std::string_view("/.-").find(text[first]) == std::string_view::npos) return false;
+    const std::size_t second = text.find_first_not_of("0123456789", first + 1);
+    if (second > first + 3 || second == first + 1 || text[second] != text[first]) return false;
+    const std::string_view year = std::string_view(text).substr(second + 1, 4);
+    return year.size() == 4 && is_digits(year) && (year.starts_with("19") || year.starts_with("20"));
+}
+
 // An integer that SQLite would round to a REAL.
 bool is_beyond_64_bits(const Node* literal) {
     if (literal->kind != Kind::number) return false;
@@ -327,10 +346,9 @@ class Comparisons {
         if (node.type.is_time()) return;
         if (node.kind == Kind::number) {
             const double number = constant_of(node).value_or(0);
-            if ((number > 2000 && number < 2100) || (number > 19000101 && number < 21000101))
-                typed_.warn(WarningCode::assumed_unit,
-                            "a TIMESTAMP is compared with " + node.text +
-                                ", which is milliseconds since 1970; write a date as '2026-03-01'");
+            if ((number > 2000 && number < 2100) || is_packed_date(node.text))
+                typed_.warn(WarningCode::assumed_unit, "a TIMESTAMP is compared with " + node.text +
+                                                           ", which counts from 1970; write a date as '2026-03-01'");
             // Larger numbers than today's microseconds and nanoseconds stand for "no limit".
             const auto is_near = [number](double unit) { return number >= 1.1e12 * unit && number < 4.2e12 * unit; };
             if ((number >= 1e8 && number < 1e11) || is_near(1e3) || is_near(1e6)) convert(node, "weir_timestamp($1)");
@@ -394,6 +412,9 @@ class Comparisons {
             return;
         }
         if (says_all()) by_what_they_say(sides, asks);
+        if (asks == Asks::order && !sides.has_date && !sides.has_number &&
+            (!sides.json.empty() || !sides.texts.empty()))
+            times_in_text(sides);
         for (Node* value : sides.literals.empty() ? sides.json : Nodes()) {
             if (sides.has_number) {
                 convert(*value, "weir_json_number($1)");
@@ -401,6 +422,27 @@ class Comparisons {
                 typed_.number_parameters();
                 convert(*value, "weir_json_like($1, $2)", {sides.parameter});
             }
+        }
+    }
+
+    // Text and members often hold dates, which sort before '20260310' for all of that year.
+    void times_in_text(const Sides& sides) {
+        Node* value = sides.json.empty() ? sides.texts[0] : sides.json[0];
+        if (value->kind == Kind::cast && sides.json.empty()) return;  // text is meant
+        for (Node* literal : sides.literals) {
+            if (!is_string(literal)) continue;  // it has been converted
+            const std::string text = literal->text;
+            if (!typed_.is_early() && is_unsorted_time(text))
+                typed_.warn_of_value(*literal, WarningCode::mixed_types,
+                                     concat(typed_.near(*literal),
+                                            ": this time would be compared as text; write it as "
+                                            "'2026-03-01' or now() - INTERVAL '1 day'"));
+            if (typed_.semantics() < since::corrected_results || text.size() != 8 || !is_packed_date(text)) continue;
+            typed_.number_parameters();
+            const std::string form =
+                concat("(CASE WHEN ($2) GLOB '[12][0-9][0-9][0-9]-[01][0-9]-[0-3][0-9]*' THEN '", text.substr(0, 4),
+                       "-", text.substr(4, 2), "-", text.substr(6), "' ELSE $1 END)");
+            TypedTree::respell(*literal, *typed_.verbatim(form, *literal, {typed_.detach(*literal), value}));
         }
     }
 
@@ -431,18 +473,19 @@ class Comparisons {
                 convert(*text, asks != Asks::order ? "weir_json_order($1)" : "weir_json_number($1)");
         } else if (sides.has_number && sides.all[is_string(sides.all[0]) ? 1 : 0]->type.is_number()) {
             for (Node* literal : literals)
-                say_number(*literal, asks);
+                say_number(*literal, asks, sides.has_truth);
         }
     }
 
     // '2026' and '2026-03' sort correctly among dates, and '09' among times of day.
     void warn_of_text(const Sides& sides, const Node& literal, bool orders_json) {
         const std::string& text = literal.text;
-        if (sides.has_date && text.size() > 4 && text[4] != '-' && !says_time(&literal))
+        const bool is_other = text.size() > 4 ? text[4] != '-' : !text.empty() && !is_digits(text);
+        if (sides.has_date && is_other && !says_time(&literal))
             typed_.warn_of_value(
                 literal, WarningCode::mixed_types,
                 "a date is compared as text, " + typed_.near(literal) + "; write a date as '2026-03-01'");
-        if (sides.has_clock && text.find_first_not_of("0123456789:.") != std::string::npos)
+        if (sides.has_clock && (text.size() == 1 || text.find_first_not_of("0123456789:.") != std::string::npos))
             typed_.warn_of_value(
                 literal, WarningCode::mixed_types,
                 "a time of day is compared as text, " + typed_.near(literal) + "; write it as '17:00'");
@@ -521,8 +564,12 @@ class Comparisons {
     }
 
     // count(*) > '5', paid = 'true', b - a > '5 minutes'
-    void say_number(Node& literal, Asks asks) {
+    void say_number(Node& literal, Asks asks, bool is_truth) {
         std::string text = literal.text;
+        if (is_truth && typed_.semantics() >= since::corrected_results) {
+            if (same_word(text, "yes") || same_word(text, "on") || same_word(text, "y")) text = "1";
+            if (same_word(text, "no") || same_word(text, "off") || same_word(text, "n")) text = "0";
+        }
         if (same_word(text, "true") || text == "t") text = "1";
         if (same_word(text, "false") || text == "f") text = "0";
         if (const auto interval = record::parse_interval(text); interval && interval->months == 0)

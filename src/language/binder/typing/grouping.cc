@@ -273,6 +273,14 @@ void warn_of_ungrouped(TypedTree& typed, const Scope& scope, const syntax::Selec
     if (aggregates.empty() && select.group_by.empty()) return;
     const bool picks_a_row = is_one_extreme(aggregates);
     const GroupedColumns grouped(typed.tree(), scope, select, is_aggregate);
+    for (const syntax::Expr* term : select.group_by) {
+        const syntax::Item* item = select.aliased(*term);
+        if (item == nullptr || picks_a_row || grouped.first_loose(*item->value, false) == nullptr) continue;
+        return typed.warn(
+            WarningCode::ungrouped_column,
+            concat("GROUP BY ", *item->alias, " groups by the table's column, not by the expression that is named ",
+                   *item->alias, "; for that, write its number, such as GROUP BY ", item - select.items.data() + 1));
+    }
     for (std::size_t r = 0; r < results.size() && !picks_a_row; ++r)
         if (const syntax::Expr* loose = grouped.first_loose(*results[r], r >= items))
             return warn_of_loose_column(typed, typed.tree().text(loose->span));

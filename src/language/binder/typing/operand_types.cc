@@ -266,7 +266,11 @@ class Check {
             return doubt(chooser, " has ", name(left), " and ", name(right),
                          "; these types do not go together, so CAST one of them");
         doubt(name(left), " is compared with ", name(right), "; these types do not compare, so ",
-              (left | right) == (date | number) ? "write a date as '2026-03-01'" : "CAST one of them");
+              (left | right) == (date | number)
+                  ? "write a date as '2026-03-01', or to_timestamp(n) for seconds since 1970"
+              : (left | right) == (stamp | interval)
+                  ? "CAST one of them. To subtract a member or a text as a time, write now() - x::timestamp"
+                  : "CAST one of them");
     }
 
     // SQLite's affinities decide, so the answer depends on the form of the equality.

@@ -626,7 +626,12 @@ class PlainForms {
         if (type == types::Type::interval && value.kind == Kind::string && value.parentheses == 0 &&
             (!may_be_other || record::parse_interval(value.text)))
             return interval_of(node, value.text, value);
-        if (type == types::Type::interval && value.kind == Kind::number) warn_if_rounded(value.text + " ms");
+        if (type == types::Type::interval && value.kind == Kind::number) {
+            warn_if_rounded(value.text + " ms");
+            typed_.warn_in_change(WarningCode::bare_number,
+                                  "a number that is cast to INTERVAL is milliseconds; give it a unit, as in n * "
+                                  "INTERVAL '1 day' or n * 1ms");
+        }
         finish(value);
         if (name.word == "weir_numeric") return {};
         if (!type) {

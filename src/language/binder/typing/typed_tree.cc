@@ -255,10 +255,15 @@ void TypedTree::warn_of_value(const Node& value, WarningCode code, std::string t
 }
 
 void TypedTree::warn_of_word(const Node& literal, bool is_equality, std::string text) {
-    // `n <> ''` asks for any value, and a client may send a word that means "no id yet".
-    if (is_equality && (literal.text.empty() || argument_of(literal) != nullptr))
+    // `n <> ''` asks for any value, and a client may send a word that means "no id yet". '1,2,3' is no such word.
+    const bool has_numbers = literal.text.find(',') != std::string::npos &&
+                             literal.text.find_first_not_of("0123456789, .") == std::string::npos;
+    if (is_equality && (literal.text.empty() || (argument_of(literal) != nullptr && !has_numbers)))
         return warn_of_value(literal, WarningCode::unequal_to_numbers, std::move(text));
-    warn_of_value(literal, WarningCode::not_a_number, text + "; write a number such as 1200.50");
+    warn_of_value(literal, WarningCode::not_a_number,
+                  text + (record::parse_time(literal.text)
+                              ? "; if the number is seconds since 1970, compare to_timestamp(n)"
+                              : "; write one number, such as 1200.50, or true or false for a BOOLEAN"));
 }
 
 void TypedTree::fail(std::size_t token, std::string why, Errc code) {

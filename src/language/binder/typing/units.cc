@@ -15,6 +15,16 @@ bool is_multiple(double number, double of) {
     return number != 0 && std::fmod(number, of) == 0;
 }
 
+bool spells_number(const Node& node) {
+    return node.kind == Kind::string && number_from<double>(node.text).has_value();
+}
+
+// Whether it is computed from the present time, or from the result of a subquery, such as the newest time.
+// NOLINTNEXTLINE(misc-no-recursion): as deep as the expression, which the parser limits
+bool reads_now(const Node* node) {
+    return node->calls({"now", "ago"}) || node->kind == Kind::subquery || std::ranges::any_of(node->args, reads_now);
+}
+
 // A number as a product, without its sign.
 class BareNumber {
   public:
@@ -24,7 +34,7 @@ class BareNumber {
             left.pop_back();
             if (factor.is(Op::multiply) || factor.is(Op::negate))
                 left.insert(left.end(), factor.args.begin(), factor.args.end());
-            else if (factor.kind == Kind::number)
+            else if (factor.kind == Kind::number || spells_number(factor))
                 product_ *= factors_.emplace_back(std::abs(leading_number<double>(factor.text)));
             else
                 is_constant_ = false;
@@ -101,11 +111,22 @@ void check_time_sum(TypedTree& typed, const std::vector<Term>& terms) {
 // `b - a > 250` is right. But `now() - ts > 30` is the same mistake as `ts < now() - 30`.
 void check_compared_lengths(TypedTree& typed, const Nodes& values) {
     const auto is_length = [](const Node* value) { return value->type.is(of::interval); };
+    const auto divides_as_seconds = [&](const Node* value) {
+        if (!value->is(Op::divide) || !is_length(value->args[0])) return false;
+        const double divisor = constant_of(*value->args[1]).value_or(0);
+        return divisor == 60 || divisor == 3600 || divisor == 86'400;
+    };
+    if (std::ranges::any_of(values, divides_as_seconds))
+        typed.warn(
+            WarningCode::bare_number,
+            "a length of time is milliseconds, and is divided as if it were seconds; compare it with an INTERVAL, "
+            "or write extract(epoch FROM b - a) for its seconds");
     if (std::ranges::none_of(values, is_length)) return;
-    const bool is_age =
-        std::ranges::any_of(values, [](const Node* value) { return std::ranges::any_of(terms_of(*value), is_now); });
+    const bool is_age = std::ranges::any_of(
+        values, [&](const Node* value) { return is_length(value) && is_sum(*value) && reads_now(value); });
     for (Node* value : values) {
-        if (!value->type.is(of::number) || value->type.has(of::days) || constant_of(*value) == 0) continue;
+        const bool is_number = value->type.is(of::number) && !value->type.has(of::days);
+        if ((!is_number && !spells_number(*value)) || constant_of(*value) == 0) continue;
         const BareNumber compared(*value);
         std::string doubt = compared.doubt("that is compared with a length of time");
         if (compared.counts_seconds() || (is_age && compared.is_odd()))
