@@ -1,4 +1,4 @@
-import{b as c}from"./shared-63.js";import{k as u}from"./shared-36.js";import"./shared-9.js";import{u as a}from"./shared-8.js";import{l as p,v as d}from"./shared-1.js";import{c as t}from"./shared-2.js";var m={js:`import { randomUUID } from "node:crypto";
+import{b as c}from"./shared-64.js";import{k as u}from"./shared-36.js";import"./shared-9.js";import{u as a}from"./shared-8.js";import{l as p,v as d}from"./shared-1.js";import{c as t}from"./shared-2.js";var m={js:`import { randomUUID } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 
 const url = "http://127.0.0.1:8080/v1/streams/orders/events";

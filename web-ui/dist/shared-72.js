@@ -1,1 +1,1 @@
-import{f as t}from"./shared-75.js";import{a}from"./shared-38.js";import{q as n,s as p}from"./shared-1.js";import{c as e}from"./shared-2.js";var r=Object.keys(a),s=()=>r.find(o=>o===n.value.get("span"))??"1h",u=()=>e(t,{of:r,now:s(),set:o=>p({span:o==="1h"?void 0:o})});export{s as a,u as b};
+function a(c,o){let t=URL.createObjectURL(c),e=document.createElement("a");e.href=t,e.download=o,e.click(),setTimeout(()=>URL.revokeObjectURL(t),6e4)}export{a};
