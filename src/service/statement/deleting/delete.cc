@@ -50,7 +50,7 @@ constexpr std::int64_t purge_patience_us = 30'000'000;
 constexpr std::int64_t build_patience_us = 3'000'000;
 constexpr int list_tries = 3;
 constexpr std::size_t listed_ahead_max = 64;
-constexpr std::size_t quoted_statement_bytes_max = 200, named_flows_max = 5;
+constexpr std::size_t quoted_statement_bytes_max = 200, refusal_flows_max = 5;
 
 class Deletion {
   public:
@@ -671,7 +671,7 @@ class Deletion {
                               " that this key does not see; nothing was deleted: use a key that covers them");
         std::vector<std::string> causes;
         for (const apply::RebuildObstacle& one : obstacles)
-            if (causes.size() < named_flows_max)
+            if (causes.size() < refusal_flows_max)
                 causes.push_back(concat(name_of_flow(one.flow), " cannot be computed again, because ", one.why));
         return make_error(Errc::invalid_argument, join_with(causes, "; "),
                           ". Nothing was deleted. To keep those results and correct the other flows, run\n  ",
@@ -701,9 +701,9 @@ class Deletion {
                 !follows_events(*all_, *flow))
                 readers.push_back(visible_->source(name) != nullptr ? name : "");
         if (readers.empty()) return {};
-        if (readers.size() > named_flows_max) {
-            const std::size_t more = readers.size() - named_flows_max;
-            readers.resize(named_flows_max);
+        if (readers.size() > refusal_flows_max) {
+            const std::size_t more = readers.size() - refusal_flows_max;
+            readers.resize(refusal_flows_max);
             readers.push_back(concat(more, " more"));
         }
         const std::string rebuild = working_rebuild();
