@@ -27,7 +27,17 @@ CREATE MATERIALIZED VIEW older AS SELECT k, sum(n) / count(*) AS mean FROM s GRO
 SELECT m.mean, m.half, m.total / 2 AS of_column, n.mean AS nested, n.total, o.mean AS older
   FROM means m JOIN nested n USING (k) JOIN older o USING (k) WHERE k = 'a';
 --> mean | half | of_column | nested | total | older
---> 3.5  | 1.5  | 3         | 3.5    | 7     | 3
+--> 3.5  | 1.5  | 3.5       | 3.5    | 7     | 3
+CREATE MATERIALIZED VIEW refreshed AS SELECT k, sum(n) AS total FROM s GROUP BY k REFRESH EVERY 1h;
+CREATE MATERIALIZED VIEW halved AS SELECT min(total / 2) AS half FROM means WHERE k = 'a';
+SELECT r.total / 2 AS refreshed, n.total / 2 AS nested, (SELECT half FROM halved) AS in_flow
+  FROM refreshed r JOIN nested n USING (k) WHERE k = 'a';
+--> refreshed | nested | in_flow
+--> 3.5       | 3.5    | 3.5
+DESCRIBE refreshed;
+--> name  | type
+--> k     | TEXT
+--> total | INTEGER
 SELECT kind, name, problem FROM sys.outdated_sql;
 --> kind | name  | problem
 --> view | older | old result
@@ -100,6 +110,8 @@ SELECT recent FROM recent ORDER BY day;
 --> 3
 --> 7
 --> 11
+SELECT count(*) OVER (ORDER BY date_trunc('day', ts) RANGE 20 PRECEDING) FROM s;
+--> error: INTERVAL '20 days'
 SELECT avg(ts) AS middle FROM s;
 --> middle
 --> 2026-03-01 10:40

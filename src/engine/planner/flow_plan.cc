@@ -100,7 +100,8 @@ Result<FlowPlan> plan_row_view(const sql::CreateView& statement, const sql::Find
     for (const sql::RowStep& step : rows.steps)
         if (step.rollup) plan.as_table.view->bucket_part = static_cast<int>(step.rollup->part);
     for (const auto& [name, type] : shape.columns)
-        plan.view.columns.push_back({name, stream::affinity_in_row_view(type), plan.view.columns.size()});
+        plan.view.columns.push_back(
+            {name, stream::affinity_in_row_view(type == sql::some_total ? "INTEGER" : type), plan.view.columns.size()});
     return plan;
 }
 

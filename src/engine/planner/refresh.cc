@@ -78,7 +78,7 @@ std::string RefreshState::why_empty(const std::string& view) const {
 
 RefreshResult::RefreshResult(const sql::CreateView& stored) {
     for (const auto& [name, type] : sql::view_shape(stored, {}).columns)
-        affinities_.emplace_back(stream::affinity_in_row_view(type));
+        affinities_.emplace_back(stream::affinity_in_row_view(type == sql::some_total ? "INTEGER" : type));
     for (std::size_t part = 0; part < stored.keys.size(); ++part) {
         const auto shown = std::ranges::find(stored.items, static_cast<int>(part), &sql::ViewItem::key);
         if (shown == stored.items.end()) continue;

@@ -30,7 +30,9 @@ std::string shown_type(const std::string& type) {
 // Returns the type of a view's column, or null if it has none of that name.
 const std::string* type_in_view(const record::Stream& view, std::string_view column) {
     const auto c = static_cast<std::size_t>(view.schema.column(column));
-    return view.view && c < view.view->types.size() ? &view.view->types[c] : nullptr;
+    if (!view.view || c >= view.view->types.size()) return nullptr;
+    static const std::string integer = "INTEGER";  // a sum is stored as any other
+    return view.view->types[c] == sql::some_total ? &integer : &view.view->types[c];
 }
 
 bool same_order(const std::vector<sql::RowSort>& a, const std::vector<sql::RowSort>& b) {

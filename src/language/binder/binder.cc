@@ -798,6 +798,12 @@ class Binder {
                 typed_.apply(*distance, "86400000 * $1", of::interval);
                 if (key.type.measure() == Measure::date) typed_.apply(key, "weir_timestamp($1)", of::timestamp);
             }
+            if (measure == Measure::time && distance->kind == Kind::number && !bucket_of(key).size.empty() &&
+                constant_of(*distance).value_or(0) > 0 && constant_of(*distance).value_or(0) < 1000)
+                typed_.warn(WarningCode::assumed_unit,
+                            concat("a number in the RANGE of a TIMESTAMP is milliseconds; write its unit, as in RANGE "
+                                   "INTERVAL '",
+                                   distance->text, " days' PRECEDING"));
             if (measure < Measure::duration || !distance->calls({"weir_interval"}) || distance->args.empty()) continue;
             TypedTree::replace(*distance, *typed_.detach(*distance->args[0]));
             if (key.type.measure() == Measure::date) typed_.apply(key, "weir_timestamp($1)", of::timestamp);

@@ -117,7 +117,8 @@ TableShape source_shape(const record::Stream& source) {
     shape.columns.resize(source.schema.columns.size() - 1);  // without _deleted
     shape.hidden = 0;
     for (std::size_t c = 0; source.view && c < source.view->types.size(); ++c)
-        if (is_days_type(source.view->types[c])) shape.columns[c].second = source.view->types[c];
+        if (is_days_type(source.view->types[c]) || source.view->types[c] == some_total)
+            shape.columns[c].second = source.view->types[c];
     return shape;
 }
 

@@ -88,7 +88,7 @@ Result<BoundExpression> FlowExpressions::bind(const Placed& text, const TableSha
     if (is_column || std::ranges::count(used_, written, &Printed::written) > 0) return bound;
     used_.push_back({written, bound.type, bound.text.sql});
     for (const auto& [name, type] : shape.columns)
-        if (type == "INTEGER") used_.back().integers.push_back(name);
+        if (stored_type(type) == "INTEGER") used_.back().integers.push_back(name);
     return bound;
 }
 
@@ -228,6 +228,8 @@ std::string stored_type(std::string_view type) {
 }
 
 std::string view_column_type(const std::string& type, int semantics) {
+    // Its readers divide it as they would the sum of a plain view.
+    if (type == some_total) return semantics >= since::corrected_results ? type : stored_type(type);
     // Before SEMANTICS 5, computed JSON is a string in the rows of a view, as it is in a query.
     return semantics >= (type == some_document ? since::json_by_value : since::typed_expressions) ? stored_type(type)
                                                                                                   : type;

@@ -115,7 +115,7 @@ class RefreshedDefinition {
             const bool is_exact =
                 exact && c < exact.value().size() && sql::shown_type(exact.value()[c]) == result_types_[c];
             sql::set_note(view_, concat(sql::printed_column, names[c]),
-                          is_exact ? sql::stored_type(exact.value()[c]) : result_types_[c]);
+                          is_exact ? sql::view_column_type(exact.value()[c], view_.semantics) : result_types_[c]);
             sql::set_note(view_, concat(sql::printed_result, result_names_[c]), result_types_[c]);
         }
         return names;
