@@ -158,6 +158,16 @@ def test_stored_sql_of_a_later_stream_keeps_its_rules_and_refused_sql_is_listed(
             wait_for(lambda: server.sql(broken) == [["saved query chain"]], "the built-in alert")
 
 
+def test_events_are_explained_by_the_rules_of_an_old_flow() -> None:
+    with Keyed() as server:
+        run(server, PIPELINE.split(";")[0] + ";" + EVENTS + ";"
+            "CREATE MATERIALIZED VIEW halves AS SELECT k, count(*) AS c FROM s WHERE doc ->> 'v' / 2 = 1 GROUP BY k "
+            "SEMANTICS 11")
+        wait_for(lambda: server.sql("SELECT * FROM halves") == [["a", 2]], "the view")
+        steps = server.sql("EXPLAIN EVENTS FROM s WHERE n = 3")
+        assert ["counted" in step for step in steps if "halves" in step] == [True], steps
+
+
 def test_postgres_port_keeps_its_own_results() -> None:
     with PostgresServer() as server, connect(server.postgres) as session:
         session.execute("CREATE TABLE t (id integer PRIMARY KEY, n integer, big bigint, doc jsonb)")

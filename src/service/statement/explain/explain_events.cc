@@ -320,7 +320,9 @@ class Explanation {
     Result<std::vector<Step>> explain_flow(const apply::ViewDefinition& flow, const Trace& source) {
         const record::StreamPtr relation = inquiry_.visible().source(flow.name);
         const Trace unknown{relation, source.index, source.append_ms};
+        inquiry_.use_rules_of(&flow);
         Result<std::vector<Step>> explained = steps_in(flow, source, unknown);
+        inquiry_.use_rules_of(nullptr);
         if (!explained && is_fatal(explained.error())) return explained;
         if (!explained)
             explained = std::vector{

@@ -1,14 +1,19 @@
 #include "statement/explain/inquiry.h"
 
 #include "base/encodings.h"
+#include "base/format_rules.h"
 #include "base/number_text.h"
+#include "base/semantics_rules.h"
 #include "base/utf8.h"
 #include "binder/companions.h"
 #include "binder/rewrite.h"
 #include "binder/tokens.h"
+#include "definitions/stored_stream.h"
 #include "definitions/tables.h"
 #include "query/stream_table.h"
 #include "record/time.h"
+#include "sql/row_plan.h"
+#include "statement/outdated_sql.h"
 
 #include <algorithm>
 #include <cmath>
@@ -76,6 +81,17 @@ Inquiry::Inquiry(const Run& outer, const query::QueryLog::Running& listed, query
       all_(outer.context.catalog.snapshot()),
       visible_(catalog::within(all_, outer.caller.streams)) {}
 
+void Inquiry::use_rules_of(const apply::ViewDefinition* flow) {
+    has_old_rules_ = false;
+    if (flow == nullptr || all_->format < since::corrected_queries) return;
+    if (flow->kind == apply::FlowKind::view) {
+        const Result<sql::CreateView> view = sql::stored_view(flow->statement);
+        has_old_rules_ = view && view.value().semantics < since::corrected_results;
+    } else if (const auto stream = apply::stored_stream(flow->name, flow->statement); stream && stream.value().query) {
+        has_old_rules_ = stream.value().query->semantics < since::corrected_results;
+    }
+}
+
 Result<std::vector<Cells>> Inquiry::select(const std::string& text, const Request& request, Warnings* warnings) {
     std::vector<Cells> rows;
     const auto take = [&rows](const std::vector<store::Value>& values) {
@@ -89,7 +105,8 @@ Result<std::vector<Cells>> Inquiry::select(const std::string& text, const Reques
     };
     RowTaker taker(take, [this] { return !listed_.is_cancelled() && run_.sink.wanted(); });
     if (listed_.is_cancelled()) return Error{Errc::cancelled, "the statement was cancelled"};
-    query::QuerySummary summary = TRY(read_rows({context(), caller(), request, taker}, context().queries, text, taker));
+    query::QuerySummary summary = TRY(read_rows({context(), caller(), request, taker}, context().queries,
+                                                query_as_it_runs(text, has_old_rules_), taker));
     if (warnings != nullptr) *warnings = std::move(summary.warnings);
     for (Cells& row : rows) {
         for (std::size_t c = 0; c < row.size(); ++c) {

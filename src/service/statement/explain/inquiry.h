@@ -122,6 +122,8 @@ class Inquiry {
     Result<std::optional<Cells>> first_row(const std::string& text);
     Result<std::int64_t> count(const std::string& rows);  // " FROM ..."
     const Request& request() const { return request_; }
+    // Later queries repeat expressions of this flow, and so get its rules. Null: they have the newest.
+    void use_rules_of(const apply::ViewDefinition* flow);
 
     Result<LastChanges> last_changes(const record::Stream& relation);
     // Returns a caveat if a DELETE may have removed the event from this flow's late events, and otherwise "".
@@ -134,6 +136,7 @@ class Inquiry {
     const query::QueryLog::Running& listed_;
     query::JournalLookUp journal_;
     Request request_;
+    bool has_old_rules_ = false;
     std::shared_ptr<const apply::Definitions> all_, visible_;
     std::optional<std::map<std::string, LastChanges>> last_changes_;  // by relation
 };
