@@ -22,8 +22,8 @@ def test_rebuild_on_the_postgresql_port_leaves_no_bytes() -> None:
         send(server, "orders", map(order, range(10)))
         with open(server.log.name) as log, connect(port_in(log.read())) as session:
             advice = failure(session, "DELETE FROM orders WHERE n % 5 = 0").splitlines()[1]
-            assert advice.startswith("  DELETE FROM orders WHERE n % 5 = 0 REBUILD"), advice
-            assert session.execute(advice).rowcount == 2
+            assert advice.startswith("  DELETE ... REBUILD"), advice
+            assert session.execute(advice.replace("...", "FROM orders WHERE n % 5 = 0")).rowcount == 2
             assert server.sql(SUMS) == [[40, 40, 40]]
             assert files_with(server) == []
             session.execute("DELETE FROM orders WHERE n = %s REBUILD KEEP RESULTS OF everything, totals", [1])

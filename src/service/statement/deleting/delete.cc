@@ -642,8 +642,9 @@ class Deletion {
         const std::vector<sql::Token> words = sql::names_in(text);
         const auto verb = std::ranges::find_if(words, [](const sql::Token& word) { return !word.is_word("EXPLAIN"); });
         text = text.substr(0, text.find_last_not_of("; \t\r\n") + 1).substr(verb == words.end() ? 0 : verb->position);
-        const bool fits = text.size() <= quoted_statement_bytes_max && text.find("--") == text.npos &&
-                          text.find_first_of(";\n") == text.npos;
+        // On the PostgreSQL port, the text is a translation, which that port may not take.
+        const bool fits = !request.has_no_rows && text.size() <= quoted_statement_bytes_max &&
+                          text.find("--") == text.npos && text.find_first_of(";\n") == text.npos;
         return concat(fits ? text : "DELETE ...", ' ', clause);
     }
 
