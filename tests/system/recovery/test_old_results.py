@@ -13,7 +13,6 @@ from support.stored_sql import JSON, Keyed, answer_of, run
 CHANGED = [
     "SELECT sum(n) / count(*) FROM s",
     "SELECT doc.v / 2 AS x FROM s ORDER BY n",
-    "SELECT extract(epoch FROM max(ts) - min(ts)) / 3600 AS x FROM s",
     "SELECT total / 2 AS x FROM totals",
     "SELECT 5.5 % 2 AS x",
     "SELECT abs(random()) > 1 AS x",
@@ -27,7 +26,8 @@ CHANGED = [
     "SELECT doc || '{}' AS x FROM s ORDER BY n",
     "SELECT avg(ts) AS x FROM s -- a comment",
 ]
-SAME = ["SELECT n / 2 AS x FROM s ORDER BY n", "SELECT k, sum(n) / 2.0 AS x FROM s GROUP BY k", "SELECT 1 AS x"]
+SAME = ["SELECT n / 2 AS x FROM s ORDER BY n", "SELECT k, sum(n) / 2.0 AS x FROM s GROUP BY k", "SELECT 1 AS x",
+        "SELECT extract(epoch FROM max(ts)) / 3600 AS x FROM s"]
 QUERIES = CHANGED + SAME
 MEAN = "SELECT k, sum(n) / count(*) AS mean FROM s GROUP BY k"
 BOARD = {"title": "d", "tiles": [{"title": f"t{n}", "sql": query} for n, query in enumerate(QUERIES)]}
@@ -53,7 +53,7 @@ def put(server: Any, path: str, body: Any) -> None:
 
 
 def token(server: Any, **opens: Any) -> str:
-    body = json.dumps({"requests_per_second": 1000, **opens})
+    body = json.dumps({"parameters": "none", "requests_per_second": 1000, **opens})
     return str(answer_of(server.request("POST", "/v1/tokens", body, JSON))["token"])
 
 

@@ -65,7 +65,7 @@ void correct_division(TypedTree& typed, Node& node) {
     const auto is_real = [](const Node* side) { return side->type.is_surely_real(); };
     if (node.type.measure() == Measure::number && std::ranges::any_of(node.args, is_fractional) &&
         std::ranges::none_of(node.args, is_real) &&
-        typed.corrects("the division of a sum, a member or an epoch drops its fraction")) {
+        typed.corrects("the division of a sum or a member drops its fraction")) {
         typed.apply(*node.args[0], "CAST($1 AS REAL)", of::real | of::computed);
         return node.give_type(of::real | of::computed | (node.type & (of::scaled | of::spelled | of::given)));
     }

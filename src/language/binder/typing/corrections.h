@@ -1,7 +1,7 @@
 // The operations for which SQLite's result is not the one that people mean. Private to binder/.
 //
 //   written                              since::corrected_results           before
-//   sum(n) / 2, a member / 2, an epoch   a fraction                         truncated, if both values were whole
+//   sum(n) / 2, a member / 2             a fraction                         truncated, if both values were whole
 //   5.5 % 2                              1.5                                1
 //   random()                             a REAL from 0 to below 1           any 64-bit integer
 //   n * 100 || '%'                       (n * 100) || '%'                   n * (100 || '%')

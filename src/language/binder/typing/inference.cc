@@ -126,8 +126,7 @@ TypeSet call_type(const TypedTree& typed, const Node& node) {
         return of::real | of::wide;
     if (node.calls({"date_part", "weir_duration_part"}) && !node.args.empty() && node.args[0]->kind == Kind::string) {
         const std::optional<record::TimeField> field = record::time_field(node.args[0]->text);
-        return field == record::TimeField::epoch || field == record::TimeField::second ? of::real | of::fractional
-                                                                                       : of::integer;
+        return field == record::TimeField::epoch || field == record::TimeField::second ? of::real : of::integer;
     }
     if (node.text == "random") return of::integer;  // SQLite's own, which only an old SEMANTICS calls
     if (node.text == "unixepoch" && (typed.is_query() || typed.semantics() >= since::corrected_results))
