@@ -4,6 +4,7 @@
 #include "binder/staging_columns.h"
 #include "planner/flow_plan.h"
 #include "sql/definition_text.h"
+#include "statement/outdated_sql.h"
 #include "statement/plans/pipeline.h"
 
 #include <algorithm>
@@ -56,6 +57,19 @@ std::string view_text(const catalog::CatalogSnapshot& present, sql::CreateView s
     return sql::written_text(std::move(stored));
 }
 
+// On another server, a flow with an old result would otherwise get the new one.
+std::string old_semantics_clause(const catalog::CatalogSnapshot& present, const PipelineObject& object) {
+    const auto* view = object.as<sql::CreateView>();
+    const auto* stream = object.as<sql::CreateStream>();
+    const int semantics = view != nullptr                      ? view->semantics
+                          : stream != nullptr && stream->query ? stream->query->semantics
+                                                               : 0;
+    const catalog::ViewPtr flow = present.flow(object.name);
+    // Older flows have a syntax and defaults that the printed text does not keep.
+    const bool can_state = semantics >= since::typed_expressions && semantics < since::corrected_results;
+    return can_state && flow != nullptr && keeps_old_result(present, *flow) ? concat("\n  SEMANTICS ", semantics) : "";
+}
+
 }  // namespace
 
 Result<std::vector<Definition>> definitions_of(const Context& context, const std::string& name) {
@@ -81,6 +95,7 @@ Result<std::vector<Definition>> definitions_of(const Context& context, const std
         if (const auto* view = object.as<sql::CreateView>()) text = view_text(*present, *view);
         if (const auto* stream = object.as<sql::CreateStream>())
             text = stream->query ? derived_text(*present, *stream) : TRY(lasting_text(*stream));
+        text += old_semantics_clause(*present, object);
         all.push_back({object.name, object.kind(), std::move(text)});
     }
     for (const PipelineObject& source : objects)

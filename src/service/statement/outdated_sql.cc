@@ -25,6 +25,8 @@
 namespace weir::statement {
 namespace {
 
+constexpr std::string_view old_result_problem = "old result";
+
 // What binding one query has shown.
 struct Examined {
     bool is_bound = false;  // without an error, and with the columns of all its tables
@@ -91,6 +93,11 @@ class OutdatedRows {
         return std::move(rows_);
     }
 
+    bool has_old_result(const catalog::ViewDefinition& flow) {
+        add_flow(flow);
+        return has_old_result_;
+    }
+
   private:
     const sql::TableShape* find_table(std::string_view name) {
         if (const sql::TableShape* own = apply::query_shapes(present_, shape_)(name)) return own;
@@ -98,11 +105,12 @@ class OutdatedRows {
         return table == nullptr ? nullptr : &(shape_ = {table->name, table->columns});
     }
 
-    void add(const std::string& kind, const std::string& name, const std::string& part, const char* problem,
+    void add(const std::string& kind, const std::string& name, const std::string& part, std::string_view problem,
              const std::string& reason) {
         if (reason.empty()) return;
+        has_old_result_ = has_old_result_ || problem == old_result_problem;
         rows_.push_back({query::text_or_null(kind), query::text_or_null(name), query::text_or_null(part),
-                         query::text_or_null(problem), query::text_or_null(reason)});
+                         query::text_or_null(std::string(problem)), query::text_or_null(reason)});
     }
 
     void add_text(const std::string& kind, const std::string& name, const apply::StoredText& text) {
@@ -111,7 +119,7 @@ class OutdatedRows {
             if (found.old_results.empty() && syntax::stated_semantics(query.text) == semantics_of_old_query)
                 found.old_results = {concat("it ends with SEMANTICS ", semantics_of_old_query)};
             if (found.runs)
-                add(kind, name, text.part, "old result", join_with(found.old_results, "; "));
+                add(kind, name, text.part, old_result_problem, join_with(found.old_results, "; "));
             else
                 add(kind, name, text.part, "refused", found.runs.error().detail);
         }
@@ -121,12 +129,13 @@ class OutdatedRows {
         const sql::FindShape find = [this](std::string_view name) { return find_table(name); };
         if (flow.kind != apply::FlowKind::view) {
             if (const auto stream = apply::stored_stream(flow.name, flow.statement))
-                add(flow.kind == apply::FlowKind::table ? "table" : "stream", flow.name, "", "old result",
+                add(flow.kind == apply::FlowKind::table ? "table" : "stream", flow.name, "", old_result_problem,
                     join_with(sql::flow_doubts(stream.value(), find).old_results, "; "));
         } else if (const auto view = sql::stored_view(flow.statement); view && view.value().is_refreshed()) {
             add_text("view", flow.name, {"", apply::binding_of_refreshed(view.value())});
         } else if (view) {
-            add("view", flow.name, "", "old result", join_with(sql::flow_doubts(view.value(), find).old_results, "; "));
+            add("view", flow.name, "", old_result_problem,
+                join_with(sql::flow_doubts(view.value(), find).old_results, "; "));
         }
     }
 
@@ -134,6 +143,7 @@ class OutdatedRows {
     sql::TableShape shape_;
     apply::Relations relations_;
     query::OwnedRows rows_;
+    bool has_old_result_ = false;
 };
 
 }  // namespace
@@ -190,6 +200,10 @@ std::string query_as_it_runs(std::string_view query, bool is_old) {
 
 std::string by_rules_of(Format in_force, std::string statement) {
     return in_force >= since::corrected_queries ? std::move(statement) : query_as_it_runs(statement, true);
+}
+
+bool keeps_old_result(const catalog::CatalogSnapshot& present, const catalog::ViewDefinition& flow) {
+    return OutdatedRows(present).has_old_result(flow);
 }
 
 query::ServerTable outdated_sql_table(const catalog::Catalog& catalog) {

@@ -44,6 +44,9 @@ std::string query_as_it_runs(std::string_view query, bool is_old);
 // Returns the statement as a worker must get it. Queries keep their old rules until the format is raised.
 std::string by_rules_of(Format in_force, std::string statement);
 
+// Whether sys.outdated_sql lists this flow with an old result.
+bool keeps_old_result(const catalog::CatalogSnapshot& present, const catalog::ViewDefinition& flow);
+
 query::ServerTable outdated_sql_table(const catalog::Catalog& catalog);  // the catalog outlives it
 
 }  // namespace weir::statement

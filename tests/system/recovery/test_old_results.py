@@ -37,6 +37,7 @@ CREATE VIEW totals AS SELECT sum(n) AS total FROM s;
 CREATE VIEW plain AS {MEAN};
 CREATE MATERIALIZED VIEW flow AS {MEAN};
 CREATE MATERIALIZED VIEW refreshed AS {MEAN} REFRESH EVERY 1h;
+CREATE STREAM halves AS SELECT doc ->> 'v' / 2 AS half FROM s;
 CREATE ALERT whole AS SELECT k FROM s GROUP BY k HAVING sum(n) / count(*) = 3 EACH (k) EVERY 1s;
 CREATE QUERY mean AS {MEAN};
 """
@@ -96,7 +97,8 @@ def test_stored_sql_keeps_its_results_and_tokens_when_the_format_is_raised() -> 
             assert ["SEMANTICS 11" in stored[f"q{n}"] for n in numbers] == [query in CHANGED for query in QUERIES]
             listed = raised.sql("SELECT name FROM sys.outdated_sql WHERE problem = 'old result'")
             wanted = [name for n in range(len(CHANGED)) for name in (f"q{n}", f"v{n}", "d")]
-            assert sorted(name for name, in listed) == sorted([*wanted, "plain", "flow", "refreshed", "whole", "mean"])
+            assert sorted(name for name, in listed) == sorted(wanted + ["plain", "flow", "refreshed", "whole", "mean",
+                                                                        "halves"])
             raised.sql("REFRESH MATERIALIZED VIEW refreshed")
             for name in "plain", "flow", "refreshed":
                 assert raised.sql(f"SELECT mean FROM {name}") == [[3]], name
@@ -124,6 +126,10 @@ def test_plan_removes_an_old_semantics_only_with_consent() -> None:
             noted = {step["name"] for step in steps if "SEMANTICS 11" in str(step.get("notes"))}
             assert (code, changes, noted) == (0, [], {"plain", "whole", "mean"})
             assert applies(server, definitions(server)) == []
+            with Keyed() as other:
+                applies(other, definitions(server))
+                run(other, EVENTS + "; REFRESH MATERIALIZED VIEW refreshed")
+                assert means(other) == [3, 3, 3, 3] and other.sql("SELECT half FROM halves") == [[1], [1]]
             refuses(server, edited(PIPELINE, "EVERY 1s", "EVERY 2s"), "whole", "--allow-drop whole")
             refuses(server, edited(PIPELINE, "QUERY mean", "QUERY mean MAX AGE 1s"), "mean", "--allow-drop mean")
             assert means(server) == [3, 3, 3, 3]
@@ -137,7 +143,7 @@ def test_plan_removes_an_old_semantics_only_with_consent() -> None:
             run(server, f"CREATE OR REPLACE MATERIALIZED VIEW refreshed AS {MEAN} REFRESH EVERY 2h SEMANTICS 12;"
                         f"CREATE OR REPLACE MATERIALIZED VIEW flow AS {MEAN} SEMANTICS 12")
             wait_for(lambda: means(server) == [3.5] * 4, "the new results")
-            assert server.sql("SELECT name FROM sys.outdated_sql") == [["whole"]]
+            assert server.sql("SELECT name FROM sys.outdated_sql") == [["whole"], ["halves"]]
 
 
 @pytest.mark.costly
