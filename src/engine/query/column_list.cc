@@ -55,7 +55,7 @@ std::string listed_type(const std::string& own, std::optional<sql::OriginType> o
     using enum sql::OriginType;
     if (origin == timestamp && own.starts_with("TIMESTAMP")) return own + " LOCAL";
     if (origin == real && own == "REAL") return "REAL BITS 32";
-    if (origin == numeric && (own == "INTEGER" || own == "REAL")) return "NUMERIC";
+    if (origin == numeric && (own == "INTEGER" || own == "REAL" || own == "ANY")) return "NUMERIC";
     if ((origin == smallint || origin == integer) && (own == "INTEGER" || own == "NUMERIC"))
         return origin == smallint ? "INTEGER BITS 16" : "INTEGER BITS 32";
     return own;

@@ -22,7 +22,7 @@ from laws.twins import Twin
 from support.postgres import driver
 
 SEED = int(os.environ.get("WEIR_PORT_SEED", "1"))
-COUNT = int(os.environ.get("WEIR_PORT_COUNT", "60"))
+COUNT = int(os.environ.get("WEIR_PORT_COUNT", "120"))
 REFUSED_PERCENT_MAX = 10
 Rows = collections.Counter[tuple[Any, ...]]
 
@@ -75,7 +75,7 @@ def test_port_definitions_give_the_rows_of_their_select_to_readers_in_two_zones(
             query, create_flow = generate(TimeGrammar(Choices(f"seed {SEED}, {number}"), functions), number)
             zones = rng.sample(ZONES, 2)
             wanted = {zone: port.run(query, zone) for zone in zones}
-            if isinstance(wanted[zones[0]], str):
+            if isinstance(wanted[zones[0]], str) or port.run(query, zones[0]) != wanted[zones[0]]:  # it shows now()
                 continue
             valid += 1
             for name, create in ("plain", f"CREATE VIEW plain AS {query}"), ("flow", create_flow):

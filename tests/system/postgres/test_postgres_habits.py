@@ -137,7 +137,7 @@ def test_postgres_habits_default_to_now() -> None:
         for name in "s", "t":
             session.execute(f"ALTER TABLE {name} ADD COLUMN added TIMESTAMPTZ NOT NULL DEFAULT now()")
             [(added,)] = rows(session, f"SELECT DISTINCT added FROM {name}")
-            assert added >= reset
+            assert added >= before
         stored = [server.sql(f"SELECT * FROM {name}") for name in "st"]
         server.kill()
         server.start()

@@ -105,7 +105,9 @@ def test_postgres_views_give_each_function_its_value_for_a_reader_in_another_zon
         differing, compared = [], set()
         for call in calls:
             query = f"SELECT {call}::text AS result FROM s WHERE id = 1"
-            if not call.startswith(("now(", "random")) and state(session, query) is None:
+            # These read the clock or chance, or show how a value is held.
+            is_unstable = call.endswith("()") and call != "today()" or call.startswith(("quote(", "typeof("))
+            if not is_unstable and state(session, query) is None:
                 session.execute(f"CREATE OR REPLACE VIEW v AS {query}")
                 compared.add(call.partition("(")[0])
                 differing += [call] * (rows(session, "TABLE v") != rows(session, query))
@@ -200,6 +202,8 @@ def test_postgres_definitions_that_cannot_be_translated_are_refused() -> None:
             for kind in "VIEW", "MATERIALIZED VIEW", "STREAM", "ALERT", "QUERY":
                 assert why in failure(session, f"CREATE {kind} refused AS {query}"), (kind, query)
         assert "refused" not in matches_its_definitions(server)
+        said = failure(session, "CREATE MATERIALIZED VIEW days AS SELECT id, at AT TIME ZONE 'Asia/Tokyo' AS t FROM s")
+        session.execute(said.split("write: ")[1].split(". To run")[0])
         session.execute("CREATE STREAM advised AS SELECT payload ->> 'n' AS n FROM raw")
         wait_for(lambda: rows(session, "TABLE advised") == [("1",)], "the derived event")
 

@@ -143,7 +143,10 @@ void Translator::shape_for_view(const syntax::Select& select, std::vector<Field>
         if (!may_be_shown || !item.star.empty() || item.value.shown_modifier() >= 0) continue;
         if (view_ && view_->has_local_times && item.value.type == Type::timestamp && item.value.sql != "NULL")
             item.value = timestamp_at(local_time_of(item.value));
-        item.value.sql = as_view_column(item.value, !keeps_aliases());
+        // A derived stream or table has no type for a result that may be an integer or a fraction.
+        const bool may_be_mixed = is_flow() && stored_->definition.kind != Definition::Kind::view &&
+                                  item.value.type == Type::float8 && item.value.sql.ends_with(')');
+        item.value.sql = as_view_column(item.value, !keeps_aliases() || may_be_mixed);
     }
 }
 

@@ -9,6 +9,7 @@
 // condition on the raw time makes a view keep single events.
 #include "base/limits.h"
 #include "base/semantics_rules.h"
+#include "sql/origin.h"
 #include "sql/parse/view_aggregates.h"
 #include "sql/rows/planner.h"
 #include "sql/statement.h"
@@ -430,7 +431,8 @@ std::string RowViewPlanner::repeats_of(const RowScope& scope, const Expr* call) 
 }
 
 Error RowViewPlanner::refuse_events(const Error& otherwise) const {
-    const std::string derived = concat("CREATE STREAM ", quoted_if_needed(view_.name), " AS ", view_.query.sql);
+    const std::string derived =
+        concat("CREATE STREAM ", quoted_if_needed(view_.name), origin_clause(view_.origin), " AS ", view_.query.sql);
     const Result<Statement> parsed = parse(derived);
     const auto is_stream = [this](const std::string& name) {
         const record::StreamPtr source = find_(name);
