@@ -17,12 +17,12 @@ STREAM = "CREATE STREAM visits (who TEXT, list JSON) PARTITIONS 1"
 HOPPING = ("CREATE MATERIALIZED VIEW v AS SELECT window_start, who, count(*) AS n FROM HOP(visits, 1d, 5m) "
            "GROUP BY window_start, who")
 EACH = "SELECT who, e.value AS item FROM visits, json_each(list) AS e"
-EVENTS = 400
+EVENTS = 100
 
 
 def send_visits(server: Any) -> None:
-    """One request of 2 MB, of which each flow here makes 400 MB or more."""
-    lines = [json.dumps({"who": f"{n:04}" * 900, "list": list(range(300))}) for n in range(EVENTS)]
+    """One request of 650 KB, of which each flow here makes 200 MB or more."""
+    lines = [json.dumps({"who": f"{n:04}" * 900, "list": list(range(600))}) for n in range(EVENTS)]
     assert server.post("visits", "\n".join(lines))[0] == 200
 
 
@@ -131,13 +131,13 @@ def test_outgrown_disk_of_one_follower_stops_no_view_and_is_ended_by_a_drop() ->
         leader, _, small = cluster.nodes
         cluster.make_leader(leader)
         leader.sql(STREAM)
-        leader.sql(HOPPING.replace("5m", "1h"))
+        leader.sql(HOPPING.replace("5m", "20m"))
         wait_live(leader, "v")
         send_visits(leader)
         wait_until_flow_waits(small)
         small.kill()
         small.start()
-        wait_for(lambda: leader.sql("SELECT count(*) FROM v") == [[24 * EVENTS]], "all rows on the leader")
+        wait_for(lambda: leader.sql("SELECT count(*) FROM v") == [[72 * EVENTS]], "all rows on the leader")
         leader.sql("DROP VIEW v")
         check_goes_on(small)
 

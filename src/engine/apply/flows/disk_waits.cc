@@ -43,10 +43,15 @@ Status Applier::Flows::grow(View& view, std::uint64_t bytes) {
     growth.bytes += bytes;
     if (growth.bytes < growth.checked_bytes + growth_between_looks || view.is_skipped) return {};
     growth.checked_bytes = growth.bytes;
+    if (self_.options_.disk_min_bytes == 0 || !self_.outputs_.await_room) return {};
+    if (growth.first_free_bytes == 0) {
+        const auto free_bytes = self_.disk_.free_bytes(self_.options_.dir);
+        growth.first_free_bytes = free_bytes ? free_bytes.value() + 1 : UINT64_MAX;
+        TRY(uncommitted_bytes());  // it counts from here
+    }
     // Admission leaves room for one copy of the events in a derived stream.
     const std::uint64_t admitted = (view.output != nullptr ? 2 : DiskSpace::admitted_growth) * turn_event_bytes_;
-    if (growth.bytes <= admitted || self_.options_.disk_min_bytes == 0 || !self_.outputs_.await_room) return {};
-    return wait_for_room(view, bytes);
+    return growth.bytes <= admitted ? Status() : wait_for_room(view, bytes);
 }
 
 // What the open transaction has added to view.db since the first call in it. SQLite's log has most of that, and the
@@ -66,10 +71,6 @@ Status Applier::Flows::wait_for_room(View& view, std::uint64_t next_bytes) {
     const std::uint64_t row_bytes = TRY(uncommitted_bytes());
     const std::uint64_t cached_bytes = static_cast<std::uint64_t>(self_.options_.database.cache_kib) * limits::kib;
     const std::uint64_t reserve_bytes = self_.options_.disk_reserve_bytes;
-    if (view.growth.first_free_bytes == 0) {
-        (void)self_.has_disk_space();
-        view.growth.first_free_bytes = space.free_bytes() + 1;
-    }
     // One entry may not use up a disk that had room, so that senders can go on after a stop. On a nearly full one, the
     // flow may take all but apply's minimum and a margin for its next step, and senders are refused as usual.
     // So may a replay of an entry whose rows are on the disk already.
