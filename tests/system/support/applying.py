@@ -44,7 +44,9 @@ def matches_its_definitions(server):
     code, changes, steps = apply(server, script)
     assert code == 0 and steps and {step["action"] for step in steps} == {"unchanged"}, (changes, script)
     assert apply(server, in_lower_case(script), "--dry-run")[:2] == (0, []), script
-    assert not any(word in script for word in ("SEMANTICS", "PRINTED", " EXACT", " NUMBER ", "REVISION")), script
+    assert not any(word in script for word in ("PRINTED", " EXACT", " NUMBER ", "REVISION")), script
+    if "SEMANTICS" in script:  # only what keeps an old result has the clause
+        assert script.count("SEMANTICS") <= server.sql("SELECT count(*) FROM sys.outdated_sql")[0][0], script
     return script
 
 
