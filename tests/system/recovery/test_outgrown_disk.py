@@ -44,8 +44,8 @@ def check_goes_on(server: Any) -> None:
 
 
 @contextlib.contextmanager
-def node_with(*statements: str, **options: Any) -> Iterator[Any]:
-    with small_disk(DISK) as point, Server(data=point, **options) as server:
+def node_with(*statements: str, disk: str = DISK, **options: Any) -> Iterator[Any]:
+    with small_disk(disk) as point, Server(data=point, **options) as server:
         for statement in STREAM, *statements:
             server.sql(statement)
         for name, in server.sql("SELECT name FROM sys.views"):
@@ -56,7 +56,7 @@ def node_with(*statements: str, **options: Any) -> Iterator[Any]:
 def test_outgrown_disk_stops_the_view_and_its_readers_but_no_other_flow() -> None:
     """rule: a flow stops, and never the node: senders and other views go on, also after a crash"""
     with node_with(HOPPING, "CREATE MATERIALIZED VIEW behind AS SELECT count(*) AS n FROM v",
-                   "CREATE MATERIALIZED VIEW beside AS SELECT count(*) AS n FROM visits") as server:
+                   "CREATE MATERIALIZED VIEW beside AS SELECT count(*) AS n FROM visits", disk="380m") as server:
         send_visits(server)
         wait_for(lambda: has_stopped(server, "v"), "a stopped view")
         for _ in range(2):

@@ -165,10 +165,11 @@ def test_a_parameter_can_be_as_large_as_an_event() -> None:
         assert session.execute("SELECT k FROM t WHERE doc = %s", [text]).fetchall() == [("a",)]
         session.execute("UPDATE t SET doc = %s WHERE k = 'b'", [text[:300_000]])
         assert server.sql("SELECT length(doc) FROM t ORDER BY k") == [[len(text)], [300_000]]
-        server.sql("INSERT INTO t (k) VALUES " + ", ".join(f"('{key}')" for key in keys))
-        wait_for(lambda: server.sql("SELECT count(*) FROM t") == [[5002]], "all rows")
-        assert server.sql(f"SELECT count(*) FROM t WHERE k IN ({listed('?', 5000)})", params=keys) == [[5000]]
-        assert session.execute("DELETE FROM t WHERE k = ANY(%s)", [keys]).rowcount == 5000
+        server.sql("CREATE TABLE ids (k TEXT PRIMARY KEY)")
+        server.sql("INSERT INTO ids (k) VALUES " + ", ".join(f"('{key}')" for key in keys))
+        wait_for(lambda: server.sql("SELECT count(*) FROM ids") == [[5000]], "all rows")
+        assert server.sql(f"SELECT count(*) FROM ids WHERE k IN ({listed('?', 5000)})", params=keys) == [[5000]]
+        assert session.execute("DELETE FROM ids WHERE k = ANY(%s)", [keys]).rowcount == 5000
         assert "65535" in server.sql_answer("SELECT 1", params=[1] * 200_000)[2].decode()
         assert "16777216" in failure(session, "SELECT '" + "x" * 20_000_000 + "'")
         assert "16777216" in failure(session, "SELECT %s", [["x" * 20_000_000]])
