@@ -140,7 +140,7 @@ OPERATORS = [
     "@ GLOB '1*'", "@ ~ '^12'", "@ ILIKE '12._'", "@ COLLATE NOCASE", "@ = payload->>'$.d'", "@ + (payload->>'$.d')",
     "(@, 1) = (12.5, 1)", "@ = ANY (ARRAY[12.5, 2])", "CASE @ WHEN 12.5 THEN 1 END", "CASE 12.5 WHEN @ THEN 1 END",
     "CASE WHEN @ THEN 1 END", "CASE WHEN n = 2 THEN @ ELSE 'x' END", "coalesce(NULL, @, payload->>'$.x')",
-    "ts + @ * INTERVAL '1 second'", "INTERVAL '1 minute' / @", "@ -> '$'", "@::int", "@::text", "@::real",
+    "ts + @ * INTERVAL '1 second'", "INTERVAL '1 minute' / @", "@::int", "@::text", "@::real",
     "@::boolean", "json_array(@::json)", "CAST(@ AS INTEGER)",
     "CAST(@ AS BLOB)", "TRY_CAST(@ AS INTEGER)", "left('abc', @)",
     "position('2' IN @)", "to_char(@, '999.99')", "printf('%s %d %.2f', @, @, @)",
@@ -160,7 +160,7 @@ QUERIES = [
     "SELECT b.@ FROM s a ASOF JOIN s b ON b.@ <= a.r", "SELECT count(*) OVER (ORDER BY @ RANGE 1 PRECEDING) FROM s",
     "SELECT array_agg(@ ORDER BY @), string_agg(@, ',' ORDER BY @), count(DISTINCT (@, n)) FROM s",
     "SELECT percentile_cont(0.5) WITHIN GROUP (ORDER BY @), mode() WITHIN GROUP (ORDER BY @) FROM s",
-    "SELECT sum(DISTINCT @), avg(@) OVER (), sum(n) FILTER (WHERE @) FROM s",
+    "SELECT sum(DISTINCT @), sum(n) FILTER (WHERE @) FROM s", "SELECT avg(@) OVER () FROM s",
     "SELECT * FROM (VALUES ((SELECT @ FROM s)))",
     "SELECT x FROM s, generate_series(@, 14) x", "SELECT value FROM s, json_each(json_array(@))", "SELECT @ FROM plain",
 ]

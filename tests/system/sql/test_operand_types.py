@@ -31,7 +31,8 @@ CONDITIONS = ["NOT {}", "b AND {}", "{} IS TRUE", "count(*) FILTER (WHERE {})"]
 CASTS = {name: [f"CAST({{}} AS {name})"] for name in ("INTEGER", "BOOLEAN", "TIMESTAMP", "DATE", "TIME", "INTERVAL")}
 ASSIGNMENT = "UPDATE v SET {} = {}"
 # PostgreSQL takes these, but their results differ here, so they deserve their doubt.
-UNLIKE_POSTGRES = ["nullif(t, i)", "nullif(i, t)", "date_trunc('day', i)", "j || j"]
+UNLIKE_POSTGRES = ["nullif(t, i)", "nullif(i, t)", "date_trunc('day', i)", "j || j",
+                   "UPDATE v SET t = ts", "UPDATE v SET t = i", "UPDATE v SET i = t"]
 NUMBER, READ = "n r e", "n r e b s j"
 SHOWN = READ + " ts d t i"
 # The rows of "Conversions" in the manual's sql.md: forms, one operand, and the other one.

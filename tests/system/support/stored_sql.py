@@ -13,7 +13,7 @@ FOLLOWING = [
     LEAK,
     "SELECT page FROM visits t WHERE t.site_id IN (SELECT t.site_id FROM sites t WHERE t.owner = :owner)",
     "SELECT page FROM visits WHERE EXISTS (SELECT 1 FROM sites WHERE site_id = place AND owner = :owner)",
-    "SELECT page FROM visits v JOIN sites s ON s.site_id = v.site_id WHERE owner = :owner",
+    "SELECT page FROM visits v JOIN sites s ON s.site_id = v.site_id WHERE s.owner = :owner",
     "SELECT page FROM (SELECT * FROM visits) WHERE site_id IN "
     "(SELECT site_id FROM (SELECT * FROM sites) WHERE owner = :owner)",
     "WITH own AS (SELECT * FROM sites WHERE owner = :owner) "
@@ -21,14 +21,14 @@ FOLLOWING = [
     "SELECT page FROM visits WHERE site_id IN (SELECT site_id FROM all_sites WHERE owner = :owner)",
     "SELECT page FROM visits WHERE site_id IN (SELECT site_id FROM owners WHERE owner = :owner)",
     "SELECT page FROM visits WHERE (SELECT owner FROM sites WHERE site_id = sent_to) = :owner",
-    "SELECT page FROM visits SEMI JOIN sites s ON s.site_id = place AND owner = :owner",
+    "SELECT page FROM visits SEMI JOIN sites s ON s.site_id = place AND s.owner = :owner",
     "SELECT page FROM visits WHERE place IN (SELECT site_id AS o FROM sites WHERE owner = :owner AND o > 0)",
     "SELECT page FROM visits WHERE place IN "
     "(SELECT a FROM (SELECT site_id, owner FROM sites) s(a, b) WHERE b = :owner)",
-    "SELECT page FROM visits, unnest(json_array(sent_to)) u(n), sites s WHERE s.site_id = n AND owner = :owner"]
+    "SELECT page FROM visits, unnest(json_array(sent_to)) u(n), sites s WHERE s.site_id = n AND s.owner = :owner"]
 QUERIES = [*FOLLOWING,
-           "SELECT page FROM visits JOIN sites USING (site_id) WHERE owner = :owner",
-           "SELECT page FROM visits NATURAL JOIN sites WHERE owner = :owner"]
+           "SELECT page FROM visits JOIN sites USING (site_id) WHERE sites.owner = :owner",
+           "SELECT page FROM visits NATURAL JOIN sites WHERE sites.owner = :owner"]
 SITES = "site_id INTEGER, owner TEXT, rival TEXT"
 PIPELINE = f"""
 CREATE STREAM visits (site_id INTEGER, place INTEGER, page TEXT, payload JSON FROM '$');
