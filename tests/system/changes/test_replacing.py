@@ -202,7 +202,7 @@ def test_replacing_with_keep_history_keeps_the_windows_that_lost_events():
         replace(server, "v", "SELECT window_start, sum(n) AS total FROM TUMBLE(s, 1h) GROUP BY window_start, g")
         replace(server, "hop", "SELECT window_start, sum(n) AS n FROM HOP(s, 2h, 1h) GROUP BY window_start KEEP 5h")
         replace(server, "all_time", "SELECT sum(total) AS total FROM v")
-        replace(server, "hops", "SELECT count(*) AS windows FROM hop")
+        replace(server, "hops", "SELECT count(*) AS windows FROM hop SEMANTICS 11")  # a total that KEEP shrinks
         for event in (0, 1, 1), (0, 2, 2), (1, 1, 3):
             at(*event)
         expire_all(server, "s")

@@ -22,7 +22,7 @@ SOURCES = [
     "CREATE TABLE prices (sku TEXT, since TIMESTAMP, cents INTEGER, PRIMARY KEY (sku, since))"]
 # In the order of their creation. % stands for a suffix.
 FLOWS = {
-    "customers": "TABLE customers% AS SELECT coalesce(after ->> '$.id', before ->> '$.id') AS id, "
+    "customers": "TABLE customers% AS SELECT coalesce(after ->> '$.id', before ->> '$.id')::integer AS id, "
                  "after ->> '$.tier' AS tier FROM changes PRIMARY KEY (id) DELETE WHEN op = 'd'",
     "large": "STREAM large% AS SELECT * FROM orders WHERE qty > 5",
     "lines": "STREAM lines% AS SELECT o.id, i.key AS line, i.value ->> '$.sku' AS sku, i.value ->> '$.n' AS n "
