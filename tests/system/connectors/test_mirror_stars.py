@@ -67,8 +67,7 @@ def dropped_below_a_star(t):
     t.here(view)
     t.there("ALTER TABLE a DROP email")
     becomes(lambda: "even through a * in a plain view" in str(t.here(health)), True, "the advice")
-    t.here("CREATE OR REPLACE VIEW $_plain AS SELECT id, total FROM $_a")
-    t.here(view.replace("CREATE", "CREATE OR REPLACE"))
+    t.here("CREATE OR REPLACE VIEW $_plain REBUILD AS SELECT id, total FROM $_a")
     t.here("ALTER TABLE $_a DROP COLUMN email")
     becomes(lambda: "incomplete" in str(t.here(health)), False, "the view's health")
     assert t.here("SELECT total FROM $_sum") == [[4]]
