@@ -139,7 +139,7 @@ def test_customers_can_be_whole_decimals_as_mysql_has_them() -> None:
         join = "SELECT e.org, u.name FROM {} e JOIN users u ON u.id = e.user_id AND u.org = e.org"
         assert not said(server, "CREATE STREAM named AS " + join.format("events"))
         sql(server, "CREATE STREAM texts (org TEXT, user_id INTEGER) PER CUSTOMER (org)")
-        assert "another type" in said(server, "CREATE STREAM mixed AS " + join.format("texts"))
+        assert "CAST one side" in refused(server, "CREATE STREAM mixed AS " + join.format("texts"), 400)
         assert "the scale 0" in refused(server, "CREATE STREAM cents (org DECIMAL(9, 2)) PER CUSTOMER (org)", 400)
 
 

@@ -128,14 +128,14 @@ def test_query_run_takes_the_values_of_parameters():
         server.sql("INSERT INTO visits VALUES (1, 'a&b=c'), (2, 'a&b=c'), (3, 'a&b=c'), (1, '/')")
         server.sql("CREATE QUERY sites (:sites INTEGER[], :page TEXT DEFAULT '/') AS "
                    "SELECT site FROM visits WHERE site IN (:sites) AND page = :page ORDER BY 1")
-        server.sql("CREATE QUERY warned (:n INTEGER DEFAULT 1) AS SELECT count(*) AS n FROM visits WHERE 0 < site < :n")
+        server.sql("CREATE QUERY warned (:n INTEGER DEFAULT 1) AS SELECT count(*) + :n FROM visits WHERE site <> ''")
 
         def run(*words):
             return server.cli("query", "run", *words)
         assert run("sites", "sites=1", "sites=3", "page=a&b=c", "-o", "csv").stdout == b"site\n1\n3\n"
         assert json.loads(run("sites", ":sites=1", "-o", "json").stdout)["rows"] == [[1]]
         warned = run("warned")
-        assert warned.returncode == 0 and warned.stderr.count(b"warning: a < b < c") == 1, warned
+        assert warned.returncode == 0 and warned.stderr.count(b"warning: a number is compared") == 1, warned
         for words, said in (((), b"sites"), (("sites=x",), b"integer"), (("sites",), b"PARAMETER=VALUE"),
                             (("sites=1", "--time-zone", "Mars"), b"Mars")):
             refused = run("sites", *words)

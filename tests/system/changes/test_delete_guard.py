@@ -143,7 +143,7 @@ def test_delete_guard_refuses_a_join_that_reads_nothing_of_its_stream() -> None:
             for said in refusal(server, "DELETE FROM " + rest, 400), failure(session, "DELETE FROM " + rest):
                 assert "reads no column of" in said and ".payload ->> 'id'" in said, (rest, said)
         assert left(server) == [[1, 2, 3]] * 2
-        session.execute("DELETE FROM u USING bl WHERE CAST(payload ->> 'id' AS INTEGER) = uid AND id = 1")
+        session.execute("DELETE FROM u USING bl WHERE CAST(payload ->> 'id' AS INTEGER) = uid AND bl.id = 1")
         assert "does not tie u" in refusal(server, "DELETE FROM u AS x USING plain WHERE x.user = 'cy' AND id = 1", 400)
         server.sql("DELETE FROM u AS x USING plain WHERE x.user = 'cy' AND plain.id = 1")
         assert left(server) == [[1, 2, 3], [1]]

@@ -200,7 +200,7 @@ def test_evolving_a_rename_that_cannot_be_followed_is_refused_whole():
                        "MATERIALIZED VIEW member AS SELECT * FROM (SELECT max(email) AS who, sum(n) AS n FROM s)",
                        "STREAM joined AS SELECT n, label FROM s JOIN t ON t.g = s.g",
                        "VIEW by_name AS SELECT label FROM s JOIN t USING (g)",
-                       "VIEW above AS SELECT (SELECT m FROM by_name) AS m FROM s"):
+                       "VIEW above AS SELECT (SELECT s.m FROM by_name) AS m FROM s"):
             server.sql("CREATE " + reader)
         definitions = "SELECT statement FROM sys.changes UNION ALL SELECT sql FROM sys.plain_views"
         before = server.sql(definitions), statement_of(server, "s")
@@ -217,7 +217,7 @@ def test_evolving_a_rename_that_cannot_be_followed_is_refused_whole():
         assert server.request("PUT", "/v1/queries/sums", json.dumps({"sql": "SELECT sum(n) FROM s"}))[0] == 200
         assert not warnings_of(server, "ALTER STREAM s RENAME n TO amount, RENAME m TO k")
         assert server.sql("SELECT sql FROM sys.stored_sql WHERE name <> 'by_name' ORDER BY name") == [
-            ["SELECT (SELECT k FROM by_name) AS m FROM s"], ["SELECT g FROM s WHERE amount > 9"],
+            ["SELECT (SELECT s.k FROM by_name) AS m FROM s"], ["SELECT g FROM s WHERE amount > 9"],
             ["SELECT g FROM s WHERE k > 9"], ['SELECT sum(amount) AS "sum(n)" FROM s']]
 
 

@@ -50,7 +50,7 @@ def test_replaced_columns_a_rename_does_not_make_a_column_newer() -> None:
 
 
 def test_replaced_columns_using_keeps_its_columns() -> None:
-    query = "SELECT page FROM visits JOIN sites USING (site_id) WHERE owner = :owner"
+    query = "SELECT page FROM visits JOIN sites USING (site_id) WHERE sites.owner = :owner"
     assert "a join on (sites.was)" in after(query, renames("TABLE sites", "site_id TO was", "k TO site_id"))
 
 

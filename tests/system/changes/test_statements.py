@@ -118,7 +118,7 @@ def test_statements_delete_refuses_a_likely_typo() -> None:
             rows, warnings = answer_of(server, "EXPLAIN DELETE FROM logs WHERE " + where)
             assert rows[0][2] == 3 and "did you mean user?" in warnings[0], (rows, warnings)
             assert "did you mean user? Nothing was changed" in refusal(server, "DELETE FROM logs WHERE " + where, 400)
-        assert "did you mean user?" in warnings_of(server, "DELETE FROM logs WHERE usr = 'ann'")
+        assert "did you mean user?" in refusal(server, "DELETE FROM logs WHERE usr = 'ann'", 400)
         assert "sys.fields" in warnings_of(server, "DELETE FROM logs WHERE unheard_of = 1 OR user = 'cy'")
         assert server.sql("DELETE FROM logs WHERE payload ->> '$.usr' IS NULL AND user = 'bob'")[0][2] == 1
         # Those have replaced the sample of members.
@@ -182,7 +182,7 @@ def test_statements_a_copy_names_the_columns_that_read_something_else() -> None:
         assert "amt gets uid, uid gets amt" in refusal(server, "INSERT INTO turned SELECT * FROM a LIMIT 5", 400)
         server.sql("INSERT INTO turned (uid, amt, at) SELECT * FROM a LIMIT 5")
         assert "members that are no column" in warnings_of(server, "INSERT INTO a SELECT * FROM a other WHERE false")
-        where = "SELECT * FROM loose WHERE amout IS NULL"
+        where = "SELECT * FROM loose WHERE coupon IS NULL"
         assert warnings_of(server, "INSERT INTO typed " + where) == warnings_of(server, where) != ""
 
 

@@ -142,11 +142,11 @@ def test_mqtt_text_payloads_are_the_same_in_queries_and_flows() -> None:
         for condition in "payload = 'ON'", "s.payload <> 'ON'", "payload IN ('ON', 'OFF')", \
                          "CASE payload WHEN 'ON' THEN 1 END", "payload LIKE 'ON'", "payload NOT ILIKE 'of%'", \
                          "payload GLOB 'O*'":
-            assert "compare _value" in warnings(server, "SELECT count(*) FROM s WHERE " + condition)[0]
-        assert "compare _value" in warnings(
-            server, "CREATE MATERIALIZED VIEW wrong AS SELECT count(*) AS n FROM s WHERE payload = 'ON'")[0]
+            assert "compare _value" in refusal(server, "SELECT count(*) FROM s WHERE " + condition, 400)
+        assert "compare _value" in refusal(
+            server, "CREATE MATERIALIZED VIEW wrong AS SELECT count(*) AS n FROM s WHERE payload = 'ON'", 400)
         server.sql("CREATE MATERIALIZED VIEW quoted AS SELECT last(payload) AS state FROM s")
-        assert "state ->> '$'" in warnings(server, "SELECT * FROM quoted WHERE state = 'ON'")[0]
+        assert "state ->> '$'" in refusal(server, "SELECT * FROM quoted WHERE state = 'ON'", 400)
         shows(server, "SELECT count(*) FROM quoted WHERE state ->> '$' = 'ON'", [[1]])
         for condition in "payload = '\"ON\"'", "payload = '21.5'", "payload <> ''", "_value = 'ON'", \
                          "payload LIKE '%ON%'", "payload LIKE 'tr%'", "_value LIKE 'ON'":

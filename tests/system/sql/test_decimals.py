@@ -399,8 +399,8 @@ def test_join_keys_of_two_types_match_in_flows_as_in_a_query():
                 becomes(lambda: shown(server, "SELECT * FROM f ORDER BY 1, 2"), want, query)
                 server.sql(f"DROP {kind.split()[-1]} f")
         server.sql("CREATE TABLE names (k TEXT, PRIMARY KEY (k))")
-        created = answer_to(server, "CREATE STREAM f AS SELECT x.id FROM s2 x JOIN names y ON y.k = x.k")
-        assert any("'07'" in warning for warning in created["warnings"]), created
+        status, _, body = server.sql_answer("CREATE STREAM f AS SELECT x.id FROM s2 x JOIN names y ON y.k = x.k")
+        assert status == 400 and b"TEXT is matched with a number" in body, body
 
 
 def test_parameters_convert_as_their_literals_do_and_views_keep_computed_json():
