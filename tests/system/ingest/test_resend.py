@@ -35,7 +35,7 @@ def test_resend_stores_each_letter_once_also_after_a_crash():
         assert resend(server, *fix) == (0, {})
         assert resend(server) == (7, {"invalid": 2})
         assert server.sql("SELECT stored, dead_lettered FROM sys.counters") == [[600, 602]]
-        assert server.sql("SELECT stream, count(*), max(id) FROM sys.resent") == [["shop_log", 600, 599]]
+        assert server.sql("SELECT stream, count(*), max(id) FROM sys.resent GROUP BY 1") == [["shop_log", 600, 599]]
         server.sql("DROP STREAM shop_log")
         server.sql(CREATE)
         server.post("shop_log", wrong(1))
