@@ -234,7 +234,7 @@ def test_renaming_earlier_records_have_the_default_of_a_new_proto3_field():
         publish(server, register(server, "t-value", schema(more)), b"\0\x08\x02", b"new")
         publish(server, first, b"\0\x08\x03", b"after")
         for source in "t", "latest":
-            found = server.sql(f"SELECT NOT b, n, s, e, r || m, o, u, d, length(y) FROM {source}")
+            found = server.sql(f"SELECT NOT b, n, s, e, concat(r, m), o, u, d, length(y) FROM {source}")
             assert found == [[1, 0, "", "FREE", "[]{}", None, 0, 0, 0]] * 3, (source, found)
         assert produce(server.kafka, "t", batch([(b"gone", None)]))[0] == 0
         assert server.sql("SELECT n FROM t WHERE key = 'gone'") == [[None]]

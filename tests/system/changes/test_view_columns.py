@@ -168,7 +168,7 @@ def test_view_columns_are_null_in_windows_whose_events_are_gone():
         at(server, 0, 1, 9)
         at(server, 2, 1, 5)
         hours = f"SELECT {HOUR_NUMBER}, n, share, total, most, mean, g FROM v ORDER BY 1"
-        rows = [[0, 2, None, 10, None, 5, 1], [1, 2, None, 8, None, 4, 1], [2, 3, 40, 20, 8, 6, 1]]
+        rows = [[0, 2, None, 10, None, 5, 1], [1, 2, None, 8, None, 4, 1], [2, 3, 40, 20, 8, 20 / 3, 1]]
         assert server.sql(hours) == rows
         server.kill()
         server.start()
