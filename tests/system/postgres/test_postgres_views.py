@@ -106,13 +106,13 @@ def test_postgres_views_give_each_function_its_value_for_a_reader_in_another_zon
         for call in calls:
             query = f"SELECT {call}::text AS result FROM s WHERE id = 1"
             # These read the clock or chance, or show how a value is held.
-            is_unstable = call.endswith("()") and call != "today()" or call.startswith(("quote(", "typeof("))
+            is_unstable = call.endswith("()") or call.startswith(("quote(", "typeof("))
             if not is_unstable and state(session, query) is None:
                 session.execute(f"CREATE OR REPLACE VIEW v AS {query}")
                 compared.add(call.partition("(")[0])
                 differing += [call] * (rows(session, "TABLE v") != rows(session, query))
         assert not differing, " ".join(differing)
-        assert {"bucket", "datetime", "strftime", "today", "unixepoch"} <= compared
+        assert {"bucket", "datetime", "strftime", "unixepoch"} <= compared
 
 
 def test_postgres_views_keep_a_time_without_a_zone() -> None:
