@@ -86,7 +86,7 @@ def interruptions():
         "REBUILD": statements(*(f"ALTER {flow.kind} {flow.name} REBUILD" for flow in rebuilt if flow in VIEWS)),
         # Another alias makes it a new definition.
         "OR REPLACE": statements(*("CREATE OR REPLACE " + re.sub(r"\bx\b", "y", flow.definition())
-                                   for flow in rebuilt)),
+                                   + " FROM NOW" * (flow.kind == "STREAM") for flow in rebuilt)),
         "REFRESH": statements(*(f"REFRESH {flow.kind} {flow.name}" for flow in VIEWS if "REFRESH" in flow.clauses))}
 
 
