@@ -62,7 +62,7 @@ def test_apply_orders_the_changes_of_columns_and_of_their_readers():
     with Server() as server:
         open_shop(server)
         script = edited(SHOP, "customer INTEGER,", "buyer INTEGER FROM '$.customer', coupon TEXT DEFAULT 'none',",
-                        "o.customer", "o.buyer", "c.country FROM", "c.country, o.coupon FROM",
+                        "o.customer", "o.buyer FROM NOW", "c.country FROM", "c.country, o.coupon FROM",
                         "count(*) AS n FROM", "count(*) AS n, max(coupon) AS coupon FROM",
                         "note TEXT", "note TEXT DEFAULT 'z'",
                         "age INTEGER", "years REAL FROM '$.age'", "RETAIN 30d", "RETAIN 60d", "EVERY 1h", "EVERY 2h")

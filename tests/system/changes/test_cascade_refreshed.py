@@ -157,13 +157,13 @@ def test_change_that_reads_an_outdated_refreshed_view_has_a_doubt():
                 refusal = answer_of(server, statement, require_current=True)
                 assert "REFRESH MATERIALIZED VIEW good" in refusal["detail"], (statement, refusal)
             assert server.sql("SELECT * FROM cards") == [[2, 0]]
-            assert codes(answer_of(server, explained)) == ["outdated_view"]
+            assert codes(answer_of(server, explained)) == ["outdated_view", "would_be_refused"]
             assert codes(answer_of(server, explained + " ALLOW STALE")) == []
             assert codes(answer_of(server, "SELECT * FROM good", require_current=True)) == []
             server.sql("REFRESH MATERIALIZED VIEW good")
             assert codes(answer_of(server, explained)) == []
         server.sql("INSERT INTO members VALUES (3)")
-        assert codes(answer_of(server, changes[2])) == ["outdated_view"]
+        assert "REFRESH MATERIALIZED VIEW good" in answer_of(server, changes[2])["detail"]
         assert server.sql("SELECT id FROM good") == [[2]]
 
 

@@ -80,7 +80,7 @@ def test_masks_match_any_letter_case_and_statements_say_what_may_surprise() -> N
 
         server.sql("ALTER STREAM signups RENAME COLUMN mail TO address")
         server.sql("CREATE STREAM other (address TEXT)")
-        assert b"address is FROM '$.mail' OR '$.address' in signups" in server.sql_answer(
+        assert b"column address would get other values in other" in server.sql_answer(
             "INSERT INTO other SELECT * FROM signups")[2]
         server.sql("CREATE STREAM brief (address TEXT) RETAIN 1d")
         assert b"brief keeps events for a shorter" in server.sql_answer("INSERT INTO brief SELECT * FROM other")[2]
@@ -190,7 +190,10 @@ def test_a_repeated_cascade_spares_the_events_of_rows_that_no_longer_match() -> 
         assert server.sql("SELECT n FROM mails ORDER BY n") == [[1], [2], [3]]
         assert delete("trial") == []  # It erases the history's proof that ann had a trial.
         assert server.sql("SELECT n FROM plans ORDER BY n") == [[1], [2], [3]]
-        assert delete("trial") == ["unknown_partner"]
+        status, _, body = server.sql_answer("DELETE FROM accounts WHERE plan = 'trial' CASCADE")
+        assert status == 400, body
+        assert b"select the key in plans" in body, body
+        assert server.sql("SELECT n FROM plans ORDER BY n") == [[1], [2], [3]]
         assert server.sql("SELECT n FROM mails ORDER BY n") == [[1], [2], [3]]
 
 

@@ -43,11 +43,11 @@ def test_statements_explain_delete_counts_and_warns_as_select_does() -> None:
             "ok": chance.choice((True, False, "true", 1)), "size": chance.choice((3, 8, "5", "big"))})
             for n in range(40)))[0] == 200
         counts, warned = set(), 0
-        for _ in range(30):
+        for _ in range(50):
             where = " FROM t1 WHERE " + condition(chance, TERMS + OUR_TERMS * 2)
             rows, warnings = answer_of(server, "SELECT *" + where)
             reach, same = answer_of(server, "EXPLAIN DELETE" + where)
-            if "sise" in where and "left out as NULL" not in str(warnings):
+            if "sise" in where:
                 assert same.pop().startswith("this DELETE would be refused: sise is no column"), where
             if "left out as NULL" in str(warnings):
                 assert same.pop().startswith("this DELETE would be refused: text that is not a number"), where

@@ -76,8 +76,8 @@ def test_view_columns_plans_and_answers_say_what_becomes_of_the_rows():
         server.sql("SELECT * FROM prices")
         send(server, "s", {"g": 1, "n": 1}, {"g": 2, "n": 2})
         assert alter(server, "v", "REBUILD") == ("the rows of v are computed again to the same values", "")
-        other = edited(script, "n * 2", "n * 3", "GROUP BY s.g", "WHERE n > 0 GROUP BY s.g",
-                       "n INTEGER)", "n INTEGER, x TEXT)")
+        other = edited(script, "n * 2 AS n FROM s", "n * 3 AS n FROM s FROM NOW",
+                       "GROUP BY s.g", "WHERE n > 0 GROUP BY s.g", "n INTEGER)", "n INTEGER, x TEXT)")
         steps = planned(server, other)
         assert [steps[name]["rows"] for name in ("s", "doubled", "v")] == ["kept", "kept", "may_differ"], steps
         assert "only to later events" in steps["doubled"]["notice"] and not steps["v"]["notes"], steps
