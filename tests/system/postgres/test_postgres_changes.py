@@ -25,10 +25,9 @@ def test_postgres_changes_delete_removes_what_select_shows() -> None:
         notices.clear()
         assert session.execute("""DELETE FROM "public"."s" AS x WHERE x.name LIKE 'test%' CASCADE""").rowcount == 1
         assert notices[:3] == ["s (stream): 1", "s_dead_letters (dead letters): 1", "names (view): 1"], notices
-        assert session.execute("DELETE FROM s WHERE at >= %s", ["2026-01-01"]).rowcount == 1
-        assert session.execute("DELETE FROM s WHERE n = ANY(%s)", [[6, 60]]).rowcount == 1
-        notices.clear()
-        assert session.execute("DELETE FROM s WHERE name GLOB 'd*' AND n = %s", [7]).rowcount == 1
+        assert session.execute("DELETE FROM s WHERE at >= %s KEEP RESULTS", ["2026-01-01"]).rowcount == 1
+        assert session.execute("DELETE FROM s WHERE n = ANY(%s) KEEP RESULTS", [[6, 60]]).rowcount == 1
+        assert session.execute("DELETE FROM s WHERE name GLOB 'd*' AND n = %s KEEP RESULTS", [7]).rowcount == 1
         for wrong, want in ("n IN (SELECT n FROM nothing)", "42P01"), ("n = = 1", "42601"), ("n < ''", "22P02"):
             assert want in failure(session, "DELETE FROM s WHERE " + wrong), wrong
         assert numbers(server) == [2, 3, 4]
