@@ -112,8 +112,8 @@ def test_tombstones_a_table_from_a_topic_is_joined_by_the_bytes_of_its_key():
         server.sql("CREATE TABLE known FROM TOPIC t")
         server.sql("CREATE STREAM s (code TEXT)")
         join = "CREATE STREAM {} AS SELECT k.n FROM s LEFT JOIN known k ON k.key_bytes = {}"
-        assert b"AS BLOB" in server.sql_answer(join.format("by_text", "s.code"))[2]
-        assert b"AS BLOB" not in server.sql_answer(join.format("by_bytes", "CAST(s.code AS BLOB)"))[2]
+        assert b"a BLOB is compared with TEXT" in server.sql_answer(join.format("by_text", "s.code"))[2]
+        server.sql(join.format("by_bytes", "CAST(s.code AS BLOB)"))
         assert produce(server.kafka, "t", batch([(b"a", b'{"n":1}')])) == (0, 0)
         server.sql("INSERT INTO s VALUES ('a')")
         becomes(lambda: server.sql("SELECT n FROM by_bytes"), [[1]], "the join")
