@@ -59,15 +59,8 @@ Session::Need Session::advance(Engine* engine) {
         } else if (copy_data_left_ > 0 ? !rest.empty() : begins_copy_data(rest)) {
             done = on_copy_data(rest, size);
         } else if (auto whole = message_size(rest, true, message_bytes_max); !whole) {
-            if (whole.error().state == "54000" && std::string_view("QPB").find(rest[0]) != std::string_view::npos) {
-                // It is dropped as it arrives. A client that is still sending would not read an error before a close.
-                copy_data_left_ = 1 + static_cast<std::size_t>(Reader(rest.substr(1)).integer(4));
-                if (rest[0] == 'Q' && !awaits_sync_) script_ = Script();
-                if (!awaits_sync_) done = whole.error();
-            } else {
-                put_problem(output, "FATAL", whole.error());
-                need = Need::end;
-            }
+            put_problem(output, "FATAL", whole.error());
+            need = Need::end;
         } else if (size = whole.value(); size == 0) {
             began_us_.reset();
             need = Need::input;

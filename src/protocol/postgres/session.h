@@ -238,7 +238,7 @@ class Session {
     std::optional<Script> script_;
     std::optional<Sending> sending_;
     std::optional<Copying> copying_;
-    std::size_t copy_data_left_ = 0;        // of a CopyData or too large a message. After an error it is dropped
+    std::size_t copy_data_left_ = 0;        // of the CopyData that has begun. After an error it is dropped
     Need wanted_ = Need::engine;            // by a step that has failed with an empty problem
     statement::Write write_;                // what it last wanted an engine for
     Engine* engine_ = nullptr;              // during advance()

@@ -1,4 +1,5 @@
 """The limits of the manual, each just below it and far beyond it, where a quick error names the limit."""
+import contextlib
 import json
 import re
 from collections.abc import Callable
@@ -7,7 +8,7 @@ from typing import Any, NamedTuple
 import pytest
 
 from support.harness import Server, peak_memory, wait_for, wait_live
-from support.postgres import PostgresServer, connect, failure
+from support.postgres import PostgresServer, Wire, connect
 
 
 def listed(item: str, count: int, between: str = ", ") -> str:
@@ -171,9 +172,9 @@ def test_a_parameter_can_be_as_large_as_an_event() -> None:
         assert server.sql(f"SELECT count(*) FROM ids WHERE k IN ({listed('?', 5000)})", params=keys) == [[5000]]
         assert session.execute("DELETE FROM ids WHERE k = ANY(%s)", [keys]).rowcount == 5000
         assert "65535" in server.sql_answer("SELECT 1", params=[1] * 200_000)[2].decode()
-        assert "16777216" in failure(session, "SELECT '" + "x" * 20_000_000 + "'")
-        assert "16777216" in failure(session, "SELECT %s", [["x" * 20_000_000]])
-        assert session.execute("SELECT count(*) FROM t").fetchall() == [(2,)]
+        with contextlib.closing(Wire(server.postgres)) as wire:
+            wire.socket.sendall(b"Q" + (200_000_000).to_bytes(4, "big"))
+            assert b"the limit is 16777216" in wire.input.read()
 
 
 @pytest.mark.costly

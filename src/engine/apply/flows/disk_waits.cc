@@ -76,7 +76,8 @@ Status Applier::Flows::wait_for_room(View& view, std::uint64_t next_bytes) {
     // So may a replay of an entry whose rows are on the disk already.
     const bool had_room = view.growth.first_free_bytes > reserve_bytes + reserve_bytes / 2 && self_.writes_rows();
     const std::uint64_t left_bytes =
-        had_room ? std::min((view.growth.first_free_bytes / 2) + (reserve_bytes / 2), 2 * reserve_bytes) : min_bytes + std::clamp(2 * view.growth.bytes, min_bytes / 2, min_bytes);
+        had_room ? std::min((view.growth.first_free_bytes / 2) + (reserve_bytes / 2), 2 * reserve_bytes)
+                 : min_bytes + std::clamp(2 * view.growth.bytes, min_bytes / 2, min_bytes);
     const std::uint64_t spare_bytes =
         left_bytes + row_bytes + std::min(row_bytes, cached_bytes) + self_.held_bytes_ + next_bytes;
     const std::int64_t began_us = self_.clock_.monotonic_us();
