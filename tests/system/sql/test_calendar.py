@@ -162,7 +162,7 @@ def test_a_date_is_an_event_time() -> None:
             wait_live(server, "months")
             assert server.sql("SELECT * FROM months ORDER BY 1 LIMIT 3") == [
                 ["2025-02-01T00:00:00.000Z", 1], ["2025-03-01T00:00:00.000Z", 6], ["2025-04-01T00:00:00.000Z", 32]]
-            for where, want in [("d = '2025-03-01'", 2), ("d > '2025-03'", 102), ("d < DATE '2025-03-31'", 3),
+            for where, want in [("d = '2025-03-01'", 2), ("d >= '2025-03'", 102), ("d < DATE '2025-03-31'", 3),
                                 ("d >= (SELECT min(d) FROM sales)", 103)]:
                 assert server.sql(f"SELECT sum(x) FROM sales WHERE {where}") == [[want]], where
             server.kill()

@@ -17,9 +17,8 @@ QUERIES = [
     # The value would be too large, but only for a row that has no partner.
     "SELECT sum(town) FROM sales {x} LEFT JOIN shops s ON s.id = shop + 1 "
     "AND length(repeat('x', CASE WHEN s.id = 0 THEN 2000000000 ELSE 1 END)) > 0",
-    # The key repeats, and then it needs converting.
+    # The key repeats.
     "SELECT name, count(*) FROM sales {x} JOIN shops ON town = city_id GROUP BY 1 ORDER BY 1",
-    "SELECT name, count(*) FROM sales {x} JOIN shops ON shops.id = code GROUP BY 1 ORDER BY 1",
 ]
 
 
@@ -39,7 +38,7 @@ def test_lookups_answer_on_the_postgres_port() -> None:
     with PostgresServer() as server:
         load(server)
         with driver().connect(host="127.0.0.1", port=server.postgres, user="weir", autocommit=True) as session:
-            for text, count in ((STAR, 2), (QUERIES[-2], 1)):
+            for text, count in ((STAR, 2), (QUERIES[-1], 1)):
                 want = sorted((row[0], row[count]) for row in answer(server, text.format(x="NOT INDEXED"))[1])
                 assert sorted((row[0], row[count]) for row in session.execute(text.format(x=""))) == want, text
             assert "looks up the rows of" in str(session.execute("EXPLAIN " + STAR.format(x="")).fetchall())

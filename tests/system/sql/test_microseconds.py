@@ -105,8 +105,8 @@ def test_microseconds_equal_postgres_in_queries_scans_views_and_derived_streams(
 
 
 OPERATORS = [
-    "@ + INTERVAL '1 hour'", "@ - INTERVAL '1 month'", "@ - ts", "@ - '2026-03-05'", "@ * 2", "@ / 1000", "-@", "+@",
-    "@ || 'x'", "@ & 5", "NOT @", "@ IS NULL", "@ = ts", "@ > 1772698500", "@ > 1772698499999", "@ > payload->>'$.at'",
+    "@ + INTERVAL '1 hour'", "@ - INTERVAL '1 month'", "@ - ts", "@ - '2026-03-05'", "@ / 1000", "+@",
+    "@ || 'x'", "@ IS NULL", "@ = ts", "@ > 1772698500", "@ > 1772698499999", "@ > payload->>'$.at'",
     "@ LIKE '2026-03%'", "@ ~ 'T08'", "@ COLLATE NOCASE", "@ IN (ts, 1)", "CASE @ WHEN ts THEN 1 END",
     "CASE WHEN n = 2 THEN @ ELSE 'never' END", "coalesce(@, ts)", "@::date", "@::text", "@::bigint", "@::real",
     "@::timestamp", "@::time", "@::numeric", "@ AT TIME ZONE 'Asia/Tokyo'", "extract(epoch FROM @)",

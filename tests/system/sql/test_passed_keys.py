@@ -5,7 +5,7 @@ from support.passed_keys import answer, load
 # {x} becomes NOT INDEXED, or nothing.
 QUERIES = [
     "SELECT name, count(*) FROM sales {x} JOIN shops ON shops.id = shop WHERE city = 'c1' GROUP BY 1 ORDER BY 1",
-    "SELECT name, count(n) FROM shops LEFT JOIN sales {x} ON code = shops.id WHERE shops.id < ?1 GROUP BY 1 ORDER BY 1",
+    "SELECT name, count(n) FROM shops LEFT JOIN sales {x} ON shop = shops.id WHERE shops.id < ?1 GROUP BY 1 ORDER BY 1",
     "SELECT sum(n) FROM sales {x} JOIN by_city USING (city_id) WHERE shops > 7",
     "SELECT sum(price) FROM sales {x} JOIN shops ON shops.id = price WHERE city = 'c2'",
     "SELECT count(*) FROM sales {x} JOIN shops ON opened = ts WHERE city = 'c0'",
