@@ -410,9 +410,11 @@ class PlainForms {
     void warn_if_rounded(const std::string& interval) {
         const auto longer = record::parse_interval("0.4995 ms " + interval);
         const auto shorter = record::parse_interval("-0.4995 ms " + interval);
-        if (longer && shorter && longer->ms != shorter->ms)
-            typed_.warn(WarningCode::lost_digits,
-                        "an INTERVAL has whole milliseconds, so a fraction of one is rounded here");
+        if (!longer || !shorter || longer->ms == shorter->ms) return;
+        // Drivers send measured lengths with their microseconds, which matter only in a very short one.
+        const bool is_short = longer->months == 0 && longer->ms > -10 && longer->ms < 10;
+        typed_.warn(is_short ? WarningCode::lost_digits : WarningCode::may_round,
+                    "an INTERVAL has whole milliseconds, so a fraction of one is rounded here");
     }
 
     Plain interval_of(Node& node, const std::string& text, const Node& cause) {
