@@ -54,10 +54,10 @@ def test_merged_subqueries_keep_an_ungrouped_column_over_no_rows() -> None:
     with Server() as server:
         load(server)
         for query, row in [
-                ("SELECT c, count(*) FROM (SELECT 'x' AS c, n FROM s) WHERE n > 9", ["x", 0]),
-                ("SELECT c, count(*) FROM (SELECT coalesce(raw, 'none') AS c FROM s WHERE n > 9)", ["none", 0]),
-                ("SELECT coalesce(raw, 'none'), sum(n) FROM (SELECT * FROM s WHERE n > 9)", ["none", None]),
-                ("SELECT *, count(*) FROM (SELECT raw IS NULL AS c FROM s WHERE n > 9)", [1, 0])]:
+                ("SELECT c, max(n) FROM (SELECT 'x' AS c, n FROM s) WHERE n > 9", ["x", None]),
+                ("SELECT c, max(n) FROM (SELECT coalesce(raw, 'none') AS c, n FROM s WHERE n > 9)", ["none", None]),
+                ("SELECT coalesce(raw, 'none'), max(n) FROM (SELECT * FROM s WHERE n > 9)", ["none", None]),
+                ("SELECT c, max(n) FROM (SELECT raw IS NULL AS c, n FROM s WHERE n > 9)", [1, None])]:
             assert server.sql(query) == [row], query
             assert "a column is outside of the aggregates" in plan_of(server, query), query
 

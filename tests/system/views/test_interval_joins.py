@@ -8,7 +8,7 @@ from support.three_nodes import Cluster
 START, DELAY, LATENESS = 1_711_497_600_000, 1000, 20_000
 STREAMS = [f"CREATE STREAM {name} (id INTEGER, k {kind}, ts TIMESTAMP, EVENT TIME ts DELAY 1s) PARTITIONS 1"
            for name, kind in (("orders", "INTEGER"), ("payments", "TEXT"))]
-ON = "p.k = o.k AND p.ts BETWEEN o.ts - 5s AND o.ts + 10s AND (o.id + p.id) % 3 <> 0"
+ON = "CAST(p.k AS INTEGER) = o.k AND p.ts BETWEEN o.ts - 5s AND o.ts + 10s AND (o.id + p.id) % 3 <> 0"
 JOINS = {"paid": f"SELECT o.id AS a, p.id AS b FROM orders o JOIN payments p ON {ON}",
          "every": f"SELECT o.id AS a, p.id AS b FROM orders o LEFT JOIN payments p ON {ON}",
          "unpaid": f"SELECT o.* FROM orders o LEFT JOIN payments p ON {ON} WHERE p.id IS NULL"}

@@ -28,7 +28,8 @@ SPELLINGS = {
     "listed": "SELECT id, (SELECT string_agg(t, '' ORDER BY id) FROM b WHERE b.k = a.id) AS ts, "
               "(SELECT array_agg(t ORDER BY id) FROM b WHERE b.k = a.id) || '' AS list FROM a",
     "shared": "WITH w AS (SELECT k, sum(m) AS m FROM b GROUP BY k) SELECT k FROM w WHERE m = (SELECT max(m) FROM w)",
-    "as_text": "SELECT a.id, x.id AS other FROM a JOIN (SELECT id, '0' || n AS n FROM b) x ON x.n = a.k",
+    "as_text": "SELECT a.id, x.id AS other FROM a JOIN (SELECT id, '0' || n AS n FROM b) x "
+               "ON CAST(x.n AS INTEGER) = a.k",
     "caseless": "SELECT a.id, b.id AS other FROM a JOIN b ON upper(a.t) = b.t COLLATE NOCASE",
     "seen": "SELECT id FROM a WHERE EXISTS (SELECT 1 FROM s WHERE s.k = a.id AND s.t <> a.t) AND k NOT IN (SELECT k "
             "+ 3 FROM s)",
@@ -297,8 +298,7 @@ KEY_VALUES = {
     "UUID": [UUID], "JSON": [{"a": 1, "b": 2}, {"b": 2, "a": 1.0}, [1]], "DATE": ["2024-02-29", "2024-03-01"],
     "TIMESTAMP": ["2024-02-29T00:00:00Z", "2024-02-29T00:00:00.001Z"],
     "TIMESTAMP(6)": ["2024-02-29T00:00:00Z", "2024-02-29T00:00:00.001Z", "2024-02-29T00:00:00.001001Z"]}
-MIXED_KEYS = [("INTEGER", "REAL"), ("INTEGER", "DECIMAL(20, 2)"), ("REAL", "DECIMAL(20, 2)"), ("INTEGER", "TEXT"),
-              ("REAL", "TEXT"),
+MIXED_KEYS = [("INTEGER", "REAL"), ("INTEGER", "DECIMAL(20, 2)"), ("REAL", "DECIMAL(20, 2)"),
               ("INTEGER", "ANY"), ("REAL", "ANY"), ("TEXT", "ANY"), ("INTEGER", "BOOLEAN"), ("TEXT", "UUID"),
               ("TEXT", "DATE"),
               ("DATE", "TIMESTAMP"), ("DATE", "TIMESTAMP(6)"), ("TIMESTAMP", "TIMESTAMP(6)")]

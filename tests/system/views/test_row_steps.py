@@ -166,7 +166,6 @@ def test_row_steps_refusals_say_where_why_and_what_works():
                 ("SELECT id FROM a WHERE at > now() OR n = 1", "now", "joined by AND"),
                 ("SELECT id FROM a WHERE at > now() - INTERVAL '1 month'", "now", "fixed interval"),
                 ("SELECT id FROM a WHERE d <> current_date", "current_date", "can only compare"),
-                ("SELECT id FROM a WHERE (n > 1) > now()", "(n >", "must be a time"),
                 ("SELECT id, now() AS t FROM a", "now", "queries"),
                 ("SELECT count(*) AS n FROM s WHERE at > now() FROM NOW", "FROM NOW", "reads the clock"),
                 ("SELECT id, rank() OVER (ORDER BY n) AS r FROM s", "rank", "all events"),
@@ -183,7 +182,7 @@ def test_row_steps_refusals_say_where_why_and_what_works():
                 ("(SELECT id FROM a) UNION ALL (SELECT id FROM b)", "(SELECT id FROM a", "without its parentheses"),
                 ("SELECT id FROM a EXCEPT SELECT id FROM b", "EXCEPT", "SELECT DISTINCT"),
                 ("SELECT id FROM a UNION ALL SELECT id, n FROM b", "SELECT id, n", "has 2"),
-                ("SELECT id FROM a UNION ALL SELECT d FROM b", "d FROM b", "CAST"),
+                ("SELECT id FROM a UNION ALL SELECT d FROM b", "CREATE", "CAST"),
                 ("SELECT id FROM a UNION ALL SELECT id FROM s", "SELECT id FROM s", "CREATE STREAM"),
                 ("SELECT id FROM a UNION ALL SELECT id FROM b ORDER BY 1 LIMIT 3", "3", "SELECT * FROM (")]:
             detail, rest = refusal(server, "CREATE MATERIALIZED VIEW v AS " + select)

@@ -243,5 +243,5 @@ def test_stream_joins_a_condition_on_the_raw_time_names_its_limit():
                                    "WHERE ts::date > current_date - 30 GROUP BY 1") == ""
         send(server, "raw", [{"level": 1, "at": START}])
         wait_for(lambda: server.sql("SELECT 1 FROM sys.fields WHERE stream = 'raw'"), "the members are sampled")
-        assert "levle" in warnings_of(server, "CREATE MATERIALIZED VIEW x AS SELECT levle, count(*) AS n FROM raw "
-                                              "WHERE at > now() - 1m GROUP BY 1")
+        assert "tier" in warnings_of(server, "CREATE MATERIALIZED VIEW x AS SELECT tier, count(*) AS n FROM raw "
+                                             "WHERE at > now() - 1m GROUP BY 1")

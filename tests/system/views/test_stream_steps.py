@@ -240,7 +240,7 @@ def test_stream_steps_a_table_of_address_ranges_gives_each_event_its_country():
         send(server, "visits", [{"ip": ip} for ip in visits])
         assert dict(server.sql("SELECT * FROM placed")) == visits
         assert dict(server.sql("SELECT * FROM counted")) == {None: 4, "US": 2, "DE": 1, "FR": 1}
-        assert "inet(x)" in refusal(server, "CREATE STREAM x AS SELECT ip FROM visits ASOF JOIN geo ON low <= ip")[1]
+        assert "a BLOB" in refusal(server, "CREATE STREAM x AS SELECT ip FROM visits ASOF JOIN geo ON low <= ip")[1]
 
 
 def test_stream_steps_reach_tails_sinks_alerts_and_the_drawing():

@@ -20,12 +20,12 @@ def test_view_meaning_a_number_from_json_equals_a_text_key_after_a_flow():
                 ("users u JOIN by_uid v ON u.id = v.uid", "ac"), ("by_uid v JOIN users u ON v.uid = u.id", "ac"),
                 ("users u JOIN copied v ON u.id = v.uid", "ac"), ("users u JOIN by_uid v ON v.uid IS u.id", "ac"),
                 ("users u JOIN by_uid v ON v.uid IN (u.id, u.name)", "ac"),
-                ("users u JOIN by_uid v ON v.number = u.id", "a"),
+                ("users u JOIN by_uid v ON CAST(v.number AS TEXT) = u.id", "a"),
                 ("users u JOIN by_uid v ON CASE v.uid WHEN u.id THEN true END", "ac"),
                 ("users u JOIN by_uid v ON (v.uid, 1) = (u.id, v.n)", "ac"),
                 ("users u WHERE id IN (SELECT uid FROM by_uid)", "ac"),
                 ("users u WHERE id NOT IN (SELECT uid FROM by_uid)", "b"),
-                ("users u WHERE id IN (SELECT number FROM by_uid)", "a"),
+                ("users u WHERE id IN (SELECT CAST(number AS TEXT) FROM by_uid)", "a"),
                 ("users u WHERE id = (SELECT uid FROM by_uid ORDER BY uid LIMIT 1)", "a"),
                 ("users u WHERE EXISTS (SELECT 1 FROM by_uid v WHERE v.uid = u.id)", "ac")]):
             select = f"SELECT u.name FROM {rest} GROUP BY 1"
@@ -159,7 +159,7 @@ def test_view_meaning_a_number_is_compared_with_the_clock_as_in_a_query():
             assert rows(server, f"by_{column}") == sorted(server.sql(select)) == [[0], [1], [4]], column
         for condition in ["price > now()", "price >= current_date", "n >= current_date"]:
             detail, _ = refusal(server, f"CREATE MATERIALIZED VIEW v AS SELECT id FROM t WHERE {condition}")
-            assert "CAST it to TIMESTAMP" in detail, condition
+            assert ("to_timestamp(n)" if "date" in condition else "CAST it to TIMESTAMP") in detail, condition
         create(server, "v", "SELECT id FROM t WHERE CAST(n AS TIMESTAMP) >= current_date AND id < 4")
         assert rows(server, "v") == [[0], [1]]
 

@@ -161,8 +161,8 @@ def test_windows_of_new_kinds_and_sessions_reach_their_tails():
     with Server() as server:
         server.sql(STREAM)
         for name, source in sources.items():
-            server.sql(f"CREATE MATERIALIZED VIEW {name} AS SELECT k, count(*) AS c, sum(ts) AS t FROM {source} "
-                       "GROUP BY k" + ("" if source == "s" else ", window_start"))
+            server.sql(f"CREATE MATERIALIZED VIEW {name} AS SELECT k, count(*) AS c, sum(epoch_ms(ts)) AS t "
+                       f"FROM {source} GROUP BY k" + ("" if source == "s" else ", window_start"))
         tails = {name: (Tail(server, f"/v1/views/{name}/tail"), {}) for name in sources}
         deleted = set()
         for i in range(0, len(events), 20):
