@@ -409,7 +409,8 @@ def test_forms_of_other_dialects_are_answered():
         assert "at most 4" in refusal(server, "SELECT 1 FROM t GROUP BY CUBE (id, g, h, g || h, h || g)")
         run(server, "CREATE STREAM s (day TEXT)", "INSERT INTO s VALUES ('05.03.2026'), ('soon')",
             "CREATE STREAM days AS SELECT to_date(day, 'DD.MM.YYYY') AS day FROM s")
-        comes_to(server, "SELECT day FROM days ORDER BY 1", ["", "2026-03-05"])
+        comes_to(server, "SELECT day FROM days ORDER BY 1", ["2026-03-05"])
+        comes_to(server, "SELECT reason FROM days_dead_letters", ["failed_expression"])
 
 
 def test_ignore_nulls_counts_only_the_rows_with_a_value():

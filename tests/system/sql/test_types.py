@@ -154,7 +154,7 @@ def test_types_bare_names_read_members() -> None:
             ("SELECT user.id FROM (SELECT * FROM web) WHERE ok", [[7]]),
             ("SELECT a.user.id, b.user.id FROM web a JOIN web b ON a.duration_ms > b.duration_ms", [[7, 8]]),
             ("SELECT duration_ms / 1000 AS duration_ms FROM web WHERE duration_ms > 1000", [[1.5]]),
-            ("SELECT duration_ms / 9000 AS duration_ms, count(*) FROM web GROUP BY duration_ms", [[0, 2]]),
+            ("SELECT floor(duration_ms / 9000) AS duration_ms, count(*) FROM web GROUP BY duration_ms", [[0, 2]]),
             ("SELECT user.id AS user, count(*) FROM web WHERE user.id > 0 GROUP BY user.id", [[7, 1], [8, 1]]),
             ("SELECT json_object('ok', ok, 'u', user) FROM web WHERE NOT ok", [['{"ok":false,"u":{"id":8}}']]),
             ("SELECT array_agg(user) FROM web WHERE duration_ms = ANY ('[900]')", [['[{"id":8}]']]),
