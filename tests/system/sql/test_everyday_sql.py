@@ -331,17 +331,19 @@ def test_everyday_percentiles_in_views_are_those_of_queries() -> None:
     rng.shuffle(events)  # so that sessions are merged
     with Server() as server:
         server.sql("CREATE STREAM s (k INTEGER, n INTEGER, x REAL, ts TIMESTAMP, EVENT TIME ts)")
-        made = server.sql_answer(f"CREATE MATERIALIZED VIEW v AS SELECT k, {items} FROM s GROUP BY k")
-        assert "exact while a group has at most" in json.loads(made[2])["warnings"][0], made
-        server.sql(f"CREATE MATERIALIZED VIEW w AS SELECT k, {items} FROM SESSION(s, 3s) GROUP BY window_start, k")
-        for view in "v", "w":
+        server.sql(f"CREATE MATERIALIZED VIEW exact AS SELECT k, {items} FROM s GROUP BY k")
+        # Stored views of version 0.9 still estimate beyond 10,000 values.
+        server.sql(f"CREATE MATERIALIZED VIEW v AS SELECT k, {items} FROM s GROUP BY k SEMANTICS 11")
+        server.sql(f"CREATE MATERIALIZED VIEW w AS SELECT k, {items} FROM SESSION(s, 3s) GROUP BY window_start, k "
+                   "SEMANTICS 11")
+        for view in "exact", "v", "w":
             wait_live(server, view)
         for at in range(0, len(events), 60):
             server.post("s", json.dumps(events[at:at + 60]), "application/json")
         server.stop()
         server.start()
         want = server.sql(f"SELECT k, {items} FROM s GROUP BY k ORDER BY k")
-        for view in "v", "w":
+        for view in "exact", "v", "w":
             assert json.dumps(server.sql(f"SELECT * FROM {view} ORDER BY k")) == json.dumps(want)
 
         def median_after(numbers: range) -> float:
@@ -351,6 +353,7 @@ def test_everyday_percentiles_in_views_are_those_of_queries() -> None:
             return float(median)
         assert median_after(range(10_000)) == 4999.5
         assert median_after(range(10_000, 10_400)) == 5216  # the middle of a bucket of the sketch
+        assert server.sql("SELECT a FROM exact WHERE k = 9") == [[5199.5]]
 
 
 def test_everyday_new_checks_mean_what_queries_do_and_old_ones_keep_their_rules() -> None:
