@@ -56,9 +56,10 @@ bool is_refused(WarningCode code, SqlUse use) {
 Error refusal_of_doubt(const Warning& doubt, std::string_view effect) {
     const RefusedDoubt* refused = refused_doubt(doubt.code);
     Error error{Errc::invalid_argument, doubt.text};
-    if (doubt.code == WarningCode::unreadable_value)
-        error.detail += ". To get NULL for such a value, write TRY_CAST(x AS type)";
-    if (!effect.empty()) error.detail.append(error.detail.ends_with('?') ? " " : ". ").append(effect);
+    const bool advises_cast = doubt.code == WarningCode::unreadable_value;
+    const bool ends_with_question = !advises_cast && doubt.text.ends_with('?');
+    if (advises_cast) error.detail += ". To get NULL for such a value, write TRY_CAST(x AS type)";
+    if (!effect.empty()) error.detail.append(ends_with_question ? " " : ". ").append(effect);
     return with_reason(refused == nullptr ? Reason::none : refused->reason, std::move(error));
 }
 
