@@ -412,7 +412,8 @@ class PlainForms {
         const auto shorter = record::parse_interval("-0.4995 ms " + interval);
         if (!longer || !shorter || longer->ms == shorter->ms) return;
         // Drivers send measured lengths with their microseconds, which matter only in a very short one.
-        const bool is_short = longer->months == 0 && longer->ms > -10 && longer->ms < 10;
+        // The PostgreSQL port writes the rest of a long one as a difference, which names days.
+        const bool is_short = longer->ms > -10 && longer->ms < 10 && interval.find("day") == std::string::npos;
         typed_.warn(is_short ? WarningCode::lost_digits : WarningCode::may_round,
                     "an INTERVAL has whole milliseconds, so a fraction of one is rounded here");
     }
