@@ -181,8 +181,8 @@ Status Applier::Flows::check_retraction(const log::Retract& retract) const {
     const auto is_named = [&retract](const View* flow) {
         return std::ranges::count(retract.rebuilt, flow->id) + std::ranges::count(retract.kept, flow->id) > 0;
     };
-    const Error is_built{Errc::building, "a flow behind these events is being built (see SHOW VIEWS)"};
-    const Error changed{Errc::conflict, "a definition has changed during the search"};
+    Error is_built{Errc::building, "a flow behind these events is being built (see SHOW VIEWS)"};
+    Error changed{Errc::conflict, "a definition has changed during the search"};
     std::set<std::pair<ObjectId, PartitionNo>> places;
     for (const log::Remove& remove : retract.removed) {
         const auto found = self_.streams_.find(remove.stream);
@@ -371,9 +371,7 @@ Status Applier::Flows::carry_out(Repair& repair) {
     self_.rewrites_->note_removal(view.id);
     view.changed = view.touched = true;
     TRY(self_.write_dirty_rows(view));
-    const Status repaired = view.op      ? repair_groups(repair)
-                            : view.table ? repair_table(repair)
-                                         : repair_row_view(repair);
+    Status repaired = view.op ? repair_groups(repair) : view.table ? repair_table(repair) : repair_row_view(repair);
     // As in a build, damage in old events ends the flow and not the node, unless another node has them.
     if (!repaired && (!is_damage(repaired.error()) || self_.options_.can_get_copy)) return repaired;
     if (!repaired) self_.stop_view(view, repaired.error().detail + "; restore the file, and create this flow again");
@@ -391,7 +389,7 @@ Status Applier::Flows::retract(const log::Retract& retract, const std::function<
         return self_.options_.can_get_copy ? as_failure_of_node(Status(error), "reading deleted events: ") : error;
     };
     if (retract.step == log::Retract::Step::keep) {
-        const Status noted = note_kept_results(retract);
+        Status noted = note_kept_results(retract);
         return noted ? noted : answer_of(noted.error());
     }
     std::vector<Repair> repairs;
@@ -443,7 +441,7 @@ Status Applier::Flows::note_kept_results(const log::Retract& retract) {
                 add_times_of(rows, spans);
                 return Status();
             };
-            const Status noted =
+            Status noted =
                 is_new ? read_again(*input, view, retracted_from(retract, input->def->id), note_times) : Status();
             // Damaged events must not stand in the way of their own deletion.
             if (!noted && (!is_damage(noted.error()) || self_.options_.can_get_copy)) return noted;

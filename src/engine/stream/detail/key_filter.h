@@ -2,8 +2,6 @@
 // added. Private to stream/. Putze, Sanders and Singler, "Cache-, Hash- and Space-Efficient Bloom Filters", 2007.
 #pragma once
 
-#include "base/check.h"
-
 #include <cstddef>
 #include <cstdint>
 #include <vector>
@@ -15,9 +13,7 @@ class KeyFilter {
     // At its capacity, it admits about one in twenty other keys.
     static constexpr std::uint64_t bytes_for(std::uint64_t keys) { return keys + sizeof(std::uint64_t); }
 
-    explicit KeyFilter(std::uint64_t capacity) : words_(bytes_for(capacity) / sizeof(std::uint64_t)), room_(capacity) {
-        CHECK(words_.size() <= UINT32_MAX);
-    }
+    explicit KeyFilter(std::uint64_t capacity) : words_(bytes_for(capacity) / sizeof(std::uint64_t)), room_(capacity) {}
 
     void add(std::uint64_t hash) {
         if (room_ > 0 && !may_have(hash)) --room_;
