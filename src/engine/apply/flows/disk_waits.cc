@@ -23,6 +23,8 @@ namespace weir::apply {
 namespace {
 
 constexpr std::uint64_t growth_between_looks = 256 * limits::kib;
+// Admission measures what smaller entries take, and refuses senders in time. That is better than to stop a flow.
+constexpr std::uint64_t waiting_growth_min = 6 * limits::mib;
 // Before the leader stops a flow, one with more room can take over, and a checkpoint can give space back.
 constexpr std::int64_t stop_after_us = 3'000'000, stop_despite_checkpoint_us = 30'000'000;
 
@@ -46,12 +48,13 @@ Status Applier::Flows::grow(View& view, std::uint64_t bytes) {
     if (self_.options_.disk_min_bytes == 0 || !self_.outputs_.await_room) return {};
     if (growth.first_free_bytes == 0) {
         const auto free_bytes = self_.disk_.free_bytes(self_.options_.dir);
-        growth.first_free_bytes = free_bytes ? free_bytes.value() + 1 : UINT64_MAX;
+        const std::uint64_t owed_bytes = self_.disk_space_->owed_bytes(self_.unwritten());  // for earlier entries
+        growth.first_free_bytes = free_bytes ? std::max(free_bytes.value(), owed_bytes + 1) - owed_bytes : UINT64_MAX;
         TRY(uncommitted_bytes());  // it counts from here
     }
     // Admission leaves room for one copy of the events in a derived stream.
     const std::uint64_t admitted = (view.output != nullptr ? 2 : DiskSpace::admitted_growth) * turn_event_bytes_;
-    return growth.bytes <= admitted ? Status() : wait_for_room(view, bytes);
+    return growth.bytes <= std::max(admitted, waiting_growth_min) ? Status() : wait_for_room(view, bytes);
 }
 
 // What the open transaction has added to view.db since the first call in it. SQLite's log has most of that, and the
