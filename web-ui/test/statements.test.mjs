@@ -130,7 +130,7 @@ test("a result that is cut off has no buckets after its last row", async () => {
 
 test("groups that look alike, or have no name, are drawn apart", async () => {
   await node.send("mixed", [200, 200, "200", null, "null", "", "ok"].map((status) => ({ status })));
-  const sql = "SELECT bucket(_append_time, '1h') AS time, payload ->> '$.status' AS status, count(*) AS events FROM mixed GROUP BY 1, 2";
+  const sql = "SELECT bucket(_append_time, '1h') AS time, payload ->> '$.status' AS status, count(*) AS events FROM mixed GROUP BY 1, 2, typeof(payload ->> '$.status')";
   const { columns, rows } = page.answerIn(await page.answerTo(sql, {}));
   for (const display of [{ chart: "line", by: "status" }, { chart: "bars", x: "status" }]) {
     const { lines, bars } = page.draw(columns, rows, page.rolesOf(columns, rows, display), display, 8, { sql });
