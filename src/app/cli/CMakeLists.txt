@@ -1,4 +1,4 @@
-set(cli_uses base obs os tls net record parquet xlsx types binder sql log dedup store stream definitions planner durable doctor apply query
+set(cli_uses base obs os tls net record parquet xlsx syntax types binder sql log dedup store stream definitions planner durable doctor apply query
        consensus replica shard cluster auth connection catalog feed intake statement login adapters archive connect alert http tcp kafka
        postgres server)
 
