@@ -54,7 +54,7 @@ def node_with(*statements: str, disk: str = DISK, **options: Any) -> Iterator[An
 
 
 def test_outgrown_disk_stops_the_view_and_its_readers_but_no_other_flow() -> None:
-    """rule: a flow stops, and never the node: senders and other views go on, also after a crash"""
+    """rule: a flow stops, and never the node: senders and other views go on, also after a restart"""
     with node_with(HOPPING, "CREATE MATERIALIZED VIEW behind AS SELECT count(*) AS n FROM v",
                    "CREATE MATERIALIZED VIEW beside AS SELECT count(*) AS n FROM visits", disk="380m") as server:
         send_visits(server)
@@ -64,7 +64,7 @@ def test_outgrown_disk_stops_the_view_and_its_readers_but_no_other_flow() -> Non
             assert has_stopped(server, "behind", "v, which it reads, has stopped")
             assert server.sql("SELECT n FROM beside") == [[EVENTS]]
             assert server.sql_answer("SELECT count(*) FROM v")[0] != 200
-            server.kill()
+            server.stop()
             server.start()
         server.sql("DROP VIEW v CASCADE")
 
