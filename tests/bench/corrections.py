@@ -10,8 +10,8 @@ import sys
 import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "system"))
-from support import harness
-from support.harness import Server, wait_for
+from support import harness  # noqa: E402
+from support.harness import Server, wait_for  # noqa: E402
 
 DAYS, DAY_MS, START_MS, BATCH = 40, 86_400_000, 20_000 * 86_400_000, 10_000
 STREAM = "CREATE STREAM {} (account INTEGER, units INTEGER, note TEXT, ts TIMESTAMP, EVENT TIME ts)"
@@ -22,7 +22,8 @@ HOURS = ("CREATE MATERIALIZED VIEW {0}_hours AS SELECT window_start, account, su
 def load(server: Server, stream: str, numbers: range, count: int) -> None:
     server.sql(STREAM.format(stream))
     for first in numbers[::BATCH]:
-        body = "\n".join(f'{{"account":{n % 100},"units":1,"note":"request {n}","ts":{START_MS + n * DAYS * DAY_MS // count}}}'
+        body = "\n".join(f'{{"account":{n % 100},"units":1,"note":"request '
+                         f'{n}","ts":{START_MS + n * DAYS * DAY_MS // count}}}'
                          for n in range(first, min(first + BATCH, numbers.stop)))
         wait_for(lambda body=body: server.post(stream, body)[0] == 200, "the events are accepted")
     wait_for(lambda: server.sql(f"SELECT count(*) FROM {stream}") == [[len(numbers)]], "the events", 3600)
@@ -31,7 +32,8 @@ def load(server: Server, stream: str, numbers: range, count: int) -> None:
 def seconds_of(server: Server, statement: str) -> float:
     began = time.monotonic()
     server.sql(statement, timeout_ms=600_000)
-    wait_for(lambda: not server.sql("SELECT 1 FROM sys.views WHERE state <> 'live'"), "the build", 3600, backs_off=False)
+    wait_for(lambda: not server.sql("SELECT 1 FROM sys.views WHERE state <> 'live'"), "the build", 3600,
+             backs_off=False)
     return time.monotonic() - began
 
 

@@ -125,7 +125,8 @@ def test_cascade_whose_refresh_fails_stops_the_readers_and_erases():
             dict.fromkeys(["billed", "unbilled", "counted"], "stopped")
         server.sql("INSERT INTO plays VALUES (2, 8)")
         assert server.sql("SELECT count(*) FROM unbilled ALLOW STALE") == [[0]]
-        assert "empty result" in answer_of(server, "ALTER MATERIALIZED VIEW counted REBUILD WITH CURRENT TABLES")["detail"]
+        assert "empty result" \
+            in answer_of(server, "ALTER MATERIALIZED VIEW counted REBUILD WITH CURRENT TABLES")["detail"]
         becomes(lambda: "has no result" in str(server.sql("SELECT error FROM sys.sinks")), True, "the sink waits")
         assert len(hook.counts()) == 5
 

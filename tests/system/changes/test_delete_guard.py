@@ -46,7 +46,8 @@ def test_delete_guard_refuses_a_subquery_that_selects_an_outer_name() -> None:
                      "d WHERE id IN (WITH w AS (SELECT uid FROM bl) SELECT id FROM w)"):
             assert f"write {rest[0]}.id" in refusal(server, "DELETE FROM " + rest, 400), rest
             said = failure(session, "DELETE FROM " + rest)
-            assert said.startswith("42702") and "write d.id" in said if rest[0] == "d" else said.startswith("42703"), said
+            assert said.startswith("42702") and "write d.id" in said if rest[0] == "d" else said.startswith("42703"), \
+                said
         assert left(server) == [[1, 2, 3]] * 2
         notices = notices_of(session)
         for where, want in (("id IN (SELECT d.id FROM bl WHERE uid = id)", 1), ("id IN (SELECT id FROM d)", 3),

@@ -81,7 +81,8 @@ def test_ids_forgotten_events_can_be_sent_again():
         counts(server, orders(range(400, 450)))
         server.sql("DELETE FROM s WHERE id = 7 KEEP RESULTS")
         server.sql("EXPLAIN DELETE FROM s WHERE id = 8 CASCADE FORGET IDS")
-        notes = {row[0]: row[3] for row in server.sql("DELETE FROM s WHERE id >= 300 AND id % 2 = 0 KEEP RESULTS FORGET IDS")}
+        notes = {row[0]: row[3] for row
+                 in server.sql("DELETE FROM s WHERE id >= 300 AND id % 2 = 0 KEEP RESULTS FORGET IDS")}
         assert "ALTER MATERIALIZED VIEW v REBUILD" in notes["v"], notes
         assert counts(server, orders(range(380))) == (40, 340)
         server.kill()

@@ -86,7 +86,8 @@ RESULTS = [
     Kind(VIEW + f"who, {TOTAL} FROM {{source}} GROUP BY who", "who, events, n", needs_who=True, keeps_who=True,
          result=lambda rows: grouped(rows, lambda row: [(row["who"],)], total)),
     Kind(VIEW + f"window_start, k, {TOTAL} FROM TUMBLE({{source}}, 1h) GROUP BY window_start, k",
-         "epoch_ms(window_start), k, events, n", lambda rows: grouped(rows, lambda row: [(hour_of(row), row["k"])], total),
+         "epoch_ms(window_start), k, events, n",
+         lambda rows: grouped(rows, lambda row: [(hour_of(row), row["k"])], total),
          over="k AS a, sum(n) AS b FROM {} GROUP BY k",
          result_over=lambda rows: grouped(({"k": row[1], "n": row[3]} for row in rows), lambda row: [(row["k"],)],
                                           lambda all_of: total(all_of)[1:])),
@@ -125,7 +126,8 @@ class Relation:
         return [made for row in rows for made in self.kind.derive(row)] if self.kind.derive else list(rows)
 
     def expected(self) -> Rows:
-        return self.kind.result(self.rows) if self.kind.result else [[row["id"], row["k"], row["n"]] for row in self.rows]
+        return self.kind.result(self.rows) if self.kind.result \
+            else [[row["id"], row["k"], row["n"]] for row in self.rows]
 
 
 class History:

@@ -1,4 +1,4 @@
-"""A definition from the PostgreSQL port means what its SELECT means there, or is refused. No notice excuses a difference.
+"""A definition from the PostgreSQL port means what its SELECT means there, or is refused.
 
 A plain view follows the zone of each reader. A flow keeps the zone of the session that created it, and shows the same
 values to a reader in another zone. WEIR_PORT_SEED sets the seed, and pytest's -s shows why definitions were refused.
@@ -86,7 +86,8 @@ def test_port_definitions_give_the_rows_of_their_select_to_readers_in_two_zones(
                 for zone in zones:
                     found, expected = port.run(f"TABLE {name}", zone), wanted[zone if name == "plain" else zones[0]]
                     if found != expected:
-                        differences.append(f"{create}\n    created in {zones[0]}, read in {zone}: {found}\n    {expected}")
+                        differences.append(f"{create}\n    created in {zones[0]}, read in {zone}: {found}\n    "
+                                           f"{expected}")
                 twin.ask(f"DROP {re.split(' (?:plain|flow) ', create)[0].removeprefix('CREATE ')} {name}")
     for name, errors in refused.items():
         print(f"{name}: {len(errors)} of {valid} refused", *errors, sep="\n  ")

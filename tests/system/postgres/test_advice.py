@@ -217,10 +217,10 @@ def test_advice_on_two_conversions_of_a_zone() -> None:
     twice = local.format("{} AT TIME ZONE 'UTC'")
     with both_servers() as (oracle, _, session):
         for item, is_refused in [(twice.format("ts"), True), (twice.format("coalesce(ts, a)"), True),
-                            ("timezone('Asia/Tokyo', timezone('utc', ts))", True), (local.format("ts"), False),
-                            (twice.format("ts::timestamptz"), False), (twice.format("now()"), False),
-                            (twice.format("ts::timestamp"), False),
-                            (local.format("ts AT TIME ZONE 'Asia/Tokyo'"), False)]:
+                                 ("timezone('Asia/Tokyo', timezone('utc', ts))", True), (local.format("ts"), False),
+                                 (twice.format("ts::timestamptz"), False), (twice.format("now()"), False),
+                                 (twice.format("ts::timestamp"), False),
+                                 (local.format("ts AT TIME ZONE 'Asia/Tokyo'"), False)]:
             if is_refused:
                 assert "leave out the first conversion" in failure(session, VALUE.format(item)), item
             else:

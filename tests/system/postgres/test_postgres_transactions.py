@@ -105,8 +105,10 @@ def test_postgres_transactions_store_null_for_a_try_cast() -> None:
 
 def test_postgres_transactions_find_their_rows_by_any_spelling_of_the_key() -> None:
     token = "0f8fad5b-d9cb-469f-a165-70867728950e"
-    conditions = (("id = 1 AND k = 'a'", None), ("'a' = t.k AND (1 = id) AND n >= 0", None), ("k = %s AND id = %s", ["a", 1]),
-                  ("id = %s AND k = %s", ["1", "a"]), ("id = 1.0 AND k = 'a'", None), ("id = 0 + 1 AND k = lower('A')", None),
+    conditions = (("id = 1 AND k = 'a'", None), ("'a' = t.k AND (1 = id) AND n >= 0", None),
+                  ("k = %s AND id = %s", ["a", 1]),
+                  ("id = %s AND k = %s", ["1", "a"]), ("id = 1.0 AND k = 'a'", None),
+                  ("id = 0 + 1 AND k = lower('A')", None),
                   ("id = 1", None), ("id = 2 AND k = 'b' OR id = 1", None), ("id = 1.2::bigint AND k = 'a'", None))
     with PostgresServer() as server, connect(server.postgres) as session:
         session.execute("CREATE TABLE t (id bigint, k text, n bigint, PRIMARY KEY (id, k))")

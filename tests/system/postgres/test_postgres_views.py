@@ -101,7 +101,8 @@ def test_postgres_views_give_each_function_its_value_for_a_reader_in_another_zon
         fill(session)
         session.execute("SET TimeZone = 'America/New_York'")
         calls = [f"{name}({arguments})" for name, in server.sql("SELECT DISTINCT name FROM sys.functions")
-                 for arguments in ("", "at", "at::timestamp", "at, '1d'", "'%H', at", "'day', at, at + interval '3 hours'")]
+                 for arguments
+                 in ("", "at", "at::timestamp", "at, '1d'", "'%H', at", "'day', at, at + interval '3 hours'")]
         differing, compared = [], set()
         for call in calls:
             query = f"SELECT {call}::text AS result FROM s WHERE id = 1"
@@ -186,7 +187,8 @@ def test_postgres_definitions_keep_their_meaning_in_a_plan_and_in_their_printed_
         with PostgresServer() as other, connect(other.postgres) as second:
             second.execute(printed)
             assert matches_its_definitions(other) == printed
-        assert "unchanged" not in actions(script.replace("'a%'", "'A%'").replace("'A%';\n        CREATE ALERT", "'A%' FROM NOW; CREATE ALERT"))
+        assert "unchanged" not in actions(script.replace("'a%'", "'A%'").replace("'A%';\n        CREATE ALERT",
+                                                                                 "'A%' FROM NOW; CREATE ALERT"))
         assert matches_its_definitions(server).count("GLOB 'A*'") == 6
 
 
@@ -233,12 +235,14 @@ def test_postgres_flows_keep_their_own_clauses() -> None:
             for number, (kind, query) in enumerate((
                     (view, f"{count} TUMBLE(o, 1d) ZONE 'Asia/Tokyo' OFFSET 6h GROUP BY 1 LATENESS 1h KEEP 90d"),
                     (view, f"{count} HOP(o, 10m, 1m) GROUP BY window_start EMIT FINAL HAVING n > 1"),
-                    (view, f"{count} TABLE(TUMBLE(TABLE o, DESCRIPTOR(ts), INTERVAL '1' HOUR)) x GROUP BY x.window_start"),
+                    (view,
+                     f"{count} TABLE(TUMBLE(TABLE o, DESCRIPTOR(ts), INTERVAL '1' HOUR)) x GROUP BY x.window_start"),
                     (view, "SELECT sku, last(qty) AS l, first(qty ORDER BY id) FROM o WINDOW TUMBLING (SIZE 1 HOUR) "
                            "GROUP BY sku EMIT CHANGES"),
                     (view, "SELECT window_end, kind, sum(qty) AS qty FROM SESSION(o, 30m) LEFT JOIN p "
                            "FOR SYSTEM_TIME AS OF PROCTIME() USING (sku) GROUP BY window_end, kind FROM NOW"),
-                    (view, f"SELECT bucket(window_start, '1d') AS day, sum(n) AS n FROM {zone[0]}0 GROUP BY day KEEP 400d"),
+                    (view,
+                     f"SELECT bucket(window_start, '1d') AS day, sum(n) AS n FROM {zone[0]}0 GROUP BY day KEEP 400d"),
                     (view, "SELECT sku, count(*) FROM o WHERE ts > now() - interval '1 hour' GROUP BY 1 WITH DATA"),
                     (view, "SELECT sku, count(*) FROM o WHERE ts::date > current_date - 30 GROUP BY 1"),
                     (view, "SELECT sku, count(*) FROM o WHERE ts > now() - 7d GROUP BY 1"),
@@ -251,8 +255,9 @@ def test_postgres_flows_keep_their_own_clauses() -> None:
                     ("STREAM", "SELECT a.id FROM o a JOIN o b ON a.id = b.id AND b.ts BETWEEN a.ts - 5s AND a.ts + 1h "
                                "LATENESS 10m"),
                     ("STREAM", "SELECT a.id FROM o a JOIN o b WITHIN 1 HOUR ON a.id = b.id"),
-                    ("STREAM", "SELECT id, ts - lag(ts) OVER w AS gap, sum(qty) OVER (w RANGE 1h PRECEDING) AS qty FROM o "
-                               "WINDOW w AS (PARTITION BY sku ORDER BY ts) LATENESS 10s"),
+                    ("STREAM",
+                     "SELECT id, ts - lag(ts) OVER w AS gap, sum(qty) OVER (w RANGE 1h PRECEDING) AS qty FROM o "
+                     "WINDOW w AS (PARTITION BY sku ORDER BY ts) LATENESS 10s"),
                     ("STREAM", "SELECT * FROM o WHERE qty > 1 UNION ALL SELECT * FROM o WHERE qty < 0"),
                     ("STREAM", "SELECT id, ts + 1h AS later FROM o FROM NOW EVENT TIME later DELAY 5m"))):
                 assert state(session, f"CREATE {kind} {zone[0]}{number} AS {query}") is None, \
@@ -278,7 +283,8 @@ def test_postgres_flows_copy_a_plain_view_only_if_the_zone_is_the_same() -> None
         fill(session)
         session.execute("CREATE VIEW p AS SELECT at::date AS day FROM s WHERE k LIKE 'a%' "
                         "AND at >= current_date - interval '36500 days'; CREATE VIEW fruit AS SELECT k, at FROM s;"
-                        "SET TimeZone = 'America/New_York'; CREATE MATERIALIZED VIEW kinds AS SELECT count(k) FROM fruit")
+                        "SET TimeZone = 'America/New_York'; CREATE MATERIALIZED VIEW kinds AS SELECT count(k) FROM "
+                        "fruit")
         create = "CREATE MATERIALIZED VIEW m AS SELECT day, count(*) AS n FROM p GROUP BY 1"
         assert "SET TIME ZONE 'UTC'" in failure(session, create)
         session.execute("SET TIME ZONE 'UTC';" + create)

@@ -146,7 +146,8 @@ def test_outgrown_disk_of_one_follower_stops_no_view_and_is_ended_by_a_drop() ->
 def test_outgrown_disk_stops_a_join_in_the_entry_that_creates_it() -> None:
     with node_with("CREATE TABLE t (k INTEGER PRIMARY KEY, same INTEGER, a TEXT)") as server:
         send_visits(server)
-        assert server.post("t", "\n".join(json.dumps({"k": k, "same": 1, "a": "x" * 900}) for k in range(500)))[0] == 200
+        assert server.post("t",
+                           "\n".join(json.dumps({"k": k, "same": 1, "a": "x" * 900}) for k in range(500)))[0] == 200
         server.sql_answer("CREATE MATERIALIZED VIEW v AS SELECT l.k, r.k AS other, l.a || r.a AS a FROM t l "
                           "JOIN t r ON l.same = r.same")
         wait_for(lambda: has_stopped(server, "v"), "a stopped view")

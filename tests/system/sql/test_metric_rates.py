@@ -26,7 +26,8 @@ def export(server, name, kind, temporality, points, is_monotonic=True, scope="sh
     points = [{"startTimeUnixNano": str((START + start) * 10**9), "timeUnixNano": str((START + end) * 10**9), **members}
               for start, end, members in points]
     data = {"dataPoints": points, "aggregationTemporality": temporality, "isMonotonic": is_monotonic}
-    body = {"resourceMetrics": [{"scopeMetrics": [{"scope": {"name": scope}, "metrics": [{"name": name, kind: data}]}]}]}
+    body = {"resourceMetrics": [{"scopeMetrics": [{"scope": {"name": scope},
+                                                   "metrics": [{"name": name, kind: data}]}]}]}
     assert server.request("POST", "/v1/metrics", json.dumps(body), {"Content-Type": "application/json"})[0] == 200
 
 

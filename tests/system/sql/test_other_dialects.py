@@ -78,7 +78,8 @@ def test_other_dialects_a_view_has_the_value_of_the_session() -> None:
                 "max(date_trunc('month', ts)) FROM s", "max(j ->> 'n') FROM s", "max((qty > 1)::text) FROM s",
                 "count(*) FROM s WHERE ts >= '2024-01-02'", "max(ts AT TIME ZONE 'Asia/Kolkata') FROM s",
                 "DISTINCT ON (t) t, nullif(qty, 2) AS n FROM s ORDER BY t, n",
-                "max(2.5::float8::int), max(date_trunc('day', qty * interval '25 hours')) AS d, max(r::real / 3) AS e FROM s"]):
+                "max(2.5::float8::int), max(date_trunc('day', qty * interval '25 hours')) AS d, "
+                "max(r::real / 3) AS e FROM s"]):
             wanted = session.execute(f"SELECT {select}").fetchall()
             session.execute(f"{VIEW}{number} AS SELECT {select}; CREATE VIEW p{number} AS SELECT {select}")
             for name in f"v{number}", f"p{number}":

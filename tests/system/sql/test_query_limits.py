@@ -42,7 +42,8 @@ def send(server: Any, sent: str | Request | list[Any]) -> tuple[int, str]:
 
 
 def schema(subject: str, definition: Any) -> Request:
-    return Request("POST", f"/registry/subjects/{subject}/versions", {"schemaType": "JSON", "schema": json.dumps(definition)})
+    return Request("POST", f"/registry/subjects/{subject}/versions",
+                   {"schemaType": "JSON", "schema": json.dumps(definition)})
 
 
 class Limit(NamedTuple):
@@ -67,7 +68,8 @@ SQL_LIMITS = [
     Limit(lambda n: f"SELECT 'a' LIKE '{'a' * n}'", 50_000, 500_000, "50000 bytes"),
     Limit(lambda n: f"SELECT 'a' ~ '{'a' * n}'", 32_768, 500_000, "32768 bytes"),
     Limit(lambda n: f"SELECT repeat('a', {n}) ~ '{'b' * 20_000}'", 70_000, 900_000, "can search at most"),
-    Limit(lambda n: f"SELECT regexp_replace(repeat('a', {n}), 'a.z+y|a', '', 'g')", 10_000, 900_000, "1073741824 bytes"),
+    Limit(lambda n: f"SELECT regexp_replace(repeat('a', {n}), 'a.z+y|a', '', 'g')", 10_000, 900_000,
+          "1073741824 bytes"),
     Limit(lambda n: f"SELECT length(zeroblob({n}))", 16 << 20, 10 ** 9, "16777216 bytes"),
 ]
 DEFINITION_LIMITS = [

@@ -11,7 +11,8 @@ from support.statements import answer_of, refusal
 def test_refused_doubts_have_their_sqlstates_and_spare_what_the_translator_writes() -> None:
     with PostgresServer() as server, connect(server.postgres) as session:
         session.execute("CREATE TABLE t (id bigint PRIMARY KEY, k text, at timestamptz, day date)")
-        session.execute("INSERT INTO t VALUES (1, 'a', '2026-03-01 10:00:00.0006Z', '2026-03-01'), (2, 'a', NULL, NULL)")
+        session.execute("INSERT INTO t VALUES (1, 'a', '2026-03-01 10:00:00.0006Z', '2026-03-01'), (2, 'a', NULL, "
+                        "NULL)")
         for statement, expected in (("SELECT k, at FROM t GROUP BY k", "42803"),
                                     ("SELECT (SELECT id FROM t)", "21000"),
                                     ("SELECT id FROM t WHERE k = NULL", "42601"),

@@ -5,7 +5,7 @@ import re
 
 from support.decimals import answer_to
 from support.harness import Server
-from support.postgres import PostgresServer, connect, state
+from support.postgres import PostgresServer, connect
 from support.serving import bearer, serving
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]

@@ -203,7 +203,8 @@ def test_a_rollup_that_adds_up_counts_a_backfill_of_removed_windows() -> None:
     chance = random.Random(7)
     events: list[dict[str, Any]] = []
     hours = ("MATERIALIZED VIEW hours AS SELECT window_start, k, count(*) AS events, sum(n) AS n, min(n) AS low, "
-             "max(n) AS high, sum(CAST(n AS DECIMAL(9, 2))) AS exact FROM TUMBLE(orders, 1h) WHERE n <> 3 GROUP BY 1, 2")
+             "max(n) AS high, sum(CAST(n AS DECIMAL(9, 2))) AS exact FROM TUMBLE(orders, 1h) WHERE n <> 3 GROUP BY 1, "
+             "2")
     with Server() as server:
         define(server)
         replace(server, hours + " KEEP 2h")

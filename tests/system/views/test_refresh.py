@@ -162,7 +162,8 @@ def test_refresh_that_races_a_cascade_brings_nothing_back():
 
 def test_refresh_is_never_a_mix_while_leaders_die():
     # Each run gives all rows one new random number.
-    query = "WITH one AS MATERIALIZED (SELECT CAST(random() * 1000000 AS INTEGER) AS n) SELECT g, n * events AS events FROM t, one"
+    query = ("WITH one AS MATERIALIZED (SELECT CAST(random() * 1000000 AS INTEGER) AS n) "
+             "SELECT g, n * events AS events FROM t, one")
     with Receiver() as hook, Cluster(env=settings(hook.folder, hook=hook.url)) as cluster:
         cluster.start()
         first = cluster.roles()[1]

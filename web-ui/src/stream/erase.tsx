@@ -75,7 +75,8 @@ export function Erase({ info, fields, close }: { info: StreamInfo; fields: Colum
   const range = () => [...rangeSql(info), ...(offsets ? [offsets] : [])];
   const from = () => `FROM ${ident(info.name)}${whereOf([...filterOf(fields), ...(field("always") ? [] : range())])}`;
   const spared = useSignal<string[]>([]); // the flows that REBUILD leaves as they are
-  const sparing = () => (field("flows") === "REBUILD" && spared.value.length > 0 ? `KEEP RESULTS OF ${spared.value.map(ident).join(", ")}` : "");
+  const sparing = () =>
+    field("flows") === "REBUILD" && spared.value.length > 0 ? `KEEP RESULTS OF ${spared.value.map(ident).join(", ")}` : "";
   const statement = () => [`DELETE ${from()}`, field("flows"), sparing()].filter(Boolean).join(" ");
   const samples = useResource((signal) =>
     sql(`SELECT substr(_value, 1, ${charsMost}) ${from()} LIMIT ${samplesMost}`, { signal, timeoutMs }),
