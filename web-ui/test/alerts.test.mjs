@@ -160,7 +160,7 @@ test("a group whose events are gone fires until it is retired", async () => {
   await create("first");
   await until(async () => (await node.sql("SELECT state FROM sys.views")).rows.join() === "live", "the view of the groups is built");
   await node.sql("DROP ALERT first");
-  await node.sql("DELETE FROM beats WHERE host = 'dead'"); // as RETAIN would
+  await node.sql("DELETE FROM beats WHERE host = 'dead' KEEP RESULTS"); // as RETAIN would
   await create("silent");
   await page.getByRole("button", { name: "Retire dead" }).click();
   await page.getByRole("dialog").getByRole("button", { name: "Retire" }).click();

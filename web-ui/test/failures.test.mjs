@@ -106,7 +106,7 @@ const changes = {
     "upload into a new stream": ["/s/", upload, (page) => page.getByLabel("Declare the columns of this new stream").check(), "Send"],
   },
   "stream/saved.tsx": { "save a search": ["/s/orders?q=ann", "Saved", "Save this search", ["Name", "ann"], "Save"] },
-  "stream/erase.tsx": { "delete events": ["/s/orders?q=ann", "More actions", "Delete these events", confirm("orders"), "Delete 1 event"] },
+  "stream/erase.tsx": { "delete events": ["/s/orders?q=ann", "More actions", "Delete these events", (page) => page.getByLabel("computed from them").selectOption("CASCADE"), confirm("orders"), "Delete 1 event"] },
   "stream/derive.tsx": { "derive a stream": ["/s/orders?q=ann", "More actions", "Derive a stream", ["Name", "anns"], "Create the stream"] },
   "stream/new-view.tsx": { "new view": ["/streams?kind=view", "New view", "Create view"] },
   "stream/proposal.tsx": {
