@@ -9,8 +9,7 @@
 //
 //   increases   how much the series grew up to each point, and since when. The range is widened to find neighbours
 //   sums        the increases with the same keys, the same first slot and the same last slot, added up
-//   starts      for a series whose first point is in the range: the previous export of its process
-//   parts       one row for each slot of the sums
+//   parts       one row for each slot of those
 //   the result  the parts, grouped by slot
 #pragma once
 
