@@ -4,6 +4,7 @@
 #include "binder/tokens.h"
 #include "syntax/parser.h"
 #include "types/functions.h"
+#include "types/words.h"
 
 #include <algorithm>
 
@@ -33,10 +34,12 @@ bool is_aggregate_call(const syntax::Expr& expr) {
 bool merges_parts(const syntax::Expr& call, const sql::CreateView& source) {
     using enum sql::AggregateKind;
     if (call.args.size() != 1 || reads_measure(call.filter, source)) return false;
-    if (!reads_measure(call.args[0], source)) return call.is_call("min") || call.is_call("max") || call.is_distinct;
+    if (!reads_measure(call.args[0], source))
+        return call.is_distinct || types::has_word("min max hll uniq uniqexact approx_count_distinct", call.text);
     const sql::ViewItem* const item = measure_named(call.args[0]->bare(), source);
     if (item == nullptr || !item->is_aggregate || call.is_distinct || call.args[0]->bare().path.size() > 2)
         return false;
+    if (call.is_call("hll_merge")) return gives_hll(item->aggregate);
     if (call.is_call("sum")) return item->aggregate == sum || item->aggregate == count || item->aggregate == count_star;
     return (call.is_call("min") && item->aggregate == min) || (call.is_call("max") && item->aggregate == max);
 }

@@ -47,6 +47,9 @@ std::string aggregate_type(sql::AggregateKind kind, const std::string& argument)
         case sql::AggregateKind::stddev_pop:
         case sql::AggregateKind::percentile_cont:
             return "REAL";
+        case sql::AggregateKind::hll:
+        case sql::AggregateKind::hll_merge:
+            return "BLOB";
         case sql::AggregateKind::percentile_disc:
             return argument == "INTEGER" || argument == "REAL" || argument == "TIMESTAMP" ? argument : "";
         case sql::AggregateKind::sum:
@@ -314,7 +317,7 @@ Result<ViewPlan> plan_view(const record::Stream& stream, const sql::CreateView& 
         stream::AggregateTerm aggregate;
         aggregate.kind = item.aggregate;
         std::string type;
-        const bool is_distinct = item.aggregate == sql::AggregateKind::count_distinct;
+        const bool is_distinct = takes_distinct(item.aggregate);
         if (item.aggregate != sql::AggregateKind::count_star)
             aggregate.input = TRY(
                 input_of(item.argument_sql, item.places, type, is_distinct ? sql::Role::distinct : sql::Role::value));

@@ -210,8 +210,7 @@ Status check_same_steps(const sql::RowPlan& before, const sql::RowPlan& after) {
         for (const sql::RowAggregate& aggregate : old.aggregates) {
             if (!in_left(aggregate.value)) continue;
             if (aggregate.separator) return cannot_follow("it uses the integer as text");
-            if (aggregate.kind == sql::AggregateKind::count_distinct)
-                return cannot_follow("it uses the integer with DISTINCT");
+            if (takes_distinct(aggregate.kind)) return cannot_follow("it uses the integer with DISTINCT or in hll()");
         }
     }
     return {};
@@ -319,8 +318,8 @@ Status check_same_results(const FlowPlan& before, const FlowPlan& after) {
         const stream::AggregateTerm &one = old.aggregates[a], &other = now.aggregates[a];
         if (one.kind != other.kind || one.is_exact != other.is_exact)
             return cannot_follow("its aggregates would change");
-        if (one.kind == stream::Aggregate::count_distinct && changes(one.input, other.input))
-            return cannot_follow("it uses the integer with DISTINCT");
+        if (takes_distinct(one.kind) && changes(one.input, other.input))
+            return cannot_follow("it uses the integer with DISTINCT or in hll()");
     }
     return {};
 }

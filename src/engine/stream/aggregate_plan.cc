@@ -1,5 +1,6 @@
 #include "store/database.h"
 #include "store/exact_sum.h"
+#include "store/hll.h"
 #include "stream/detail/aggregate.h"
 #include "stream/detail/aggregate_value.h"
 #include "stream/detail/sketch.h"
@@ -65,6 +66,10 @@ Result<PlannedAggregate> plan_one(const record::Schema& schema, const AggregateT
         case Aggregate::count_distinct:
             planned.shape = Shape::distinct;
             break;
+        case Aggregate::hll:
+        case Aggregate::hll_merge:
+            planned.shape = Shape::hll;
+            break;
         case Aggregate::first:
         case Aggregate::last:
             planned.shape = is_number_column ? Shape::position_number : Shape::position_value;
@@ -109,7 +114,7 @@ bool needs_second_set(const AggregationPlan& plan) {
 
 std::uint32_t texts_of(Shape shape) {
     if (shape == Shape::argument) return 2;
-    if (shape == Shape::sum_decimal) return 1;
+    if (shape == Shape::sum_decimal || shape == Shape::hll) return 1;
     if (shape == Shape::spread) return spread_texts;
     if (shape == Shape::percentiles) return percentiles_texts;
     if (shape == Shape::exact_real || shape == Shape::exact_value || shape == Shape::sketch) return 1;
@@ -124,6 +129,8 @@ std::uint32_t words_of(Shape shape, std::uint32_t partitions) {
         case Shape::distinct:
         case Shape::sum_decimal:
             return 1;
+        case Shape::hll:
+            return 0;
         case Shape::sum_whole:
             return 3;
         case Shape::sum_real:
@@ -212,6 +219,7 @@ bool is_sound(const AggregateLayout& layout, Accumulators accumulators) {
         const bool is_tagged = aggregate.shape == Shape::extreme_value || is_position(aggregate.shape);
         if (is_tagged && own[0] > held_tag_max) return false;
         if (aggregate.shape == Shape::argument && own[position_words] > held_tag_max) return false;
+        if (aggregate.shape == Shape::hll && !store::is_hll(accumulators.texts[aggregate.text])) return false;
         const bool is_exact = aggregate.shape == Shape::exact_real || aggregate.shape == Shape::exact_value;
         const std::uint32_t far_parts = aggregate.shape == Shape::spread ? spread_texts : is_exact ? 1 : 0;
         for (std::uint32_t i = 0; i < far_parts; ++i)

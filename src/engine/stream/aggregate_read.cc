@@ -1,5 +1,6 @@
 #include "record/exact_number.h"
 #include "store/exact_sum.h"
+#include "store/hll.h"
 #include "stream/detail/aggregate.h"
 #include "stream/detail/aggregate_value.h"
 #include "stream/detail/sketch.h"
@@ -147,6 +148,8 @@ void merge_one(const AggregateLayout& layout, const PlannedAggregate& aggregate,
         }
         case Shape::sketch:
             return merge_sketches(from, *from_texts, to, *to_texts);
+        case Shape::hll:
+            return store::merge_hlls(*from_texts, *to_texts);
         case Shape::spread:
             return merge_spreads(from, from_texts, to, to_texts);
         case Shape::percentiles:
@@ -185,6 +188,8 @@ Value read_one(const AggregateLayout& layout, const PlannedAggregate& aggregate,
             return held_value(words[0], words[4], *texts);
         case Shape::sketch:
             return words[0] == 0 ? Value::null() : Value::of(quantile_of(words, *texts, aggregate.quantile));
+        case Shape::hll:
+            return store::hll_value(*texts);
         case Shape::spread:
             return spread_of(aggregate, from);
         case Shape::percentiles:

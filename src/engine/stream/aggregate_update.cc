@@ -1,6 +1,7 @@
 #include "record/exact_number.h"
 #include "record/overflows.h"
 #include "store/exact_sum.h"
+#include "store/hll.h"
 #include "stream/detail/aggregate.h"
 #include "stream/detail/aggregate_value.h"
 #include "stream/detail/sketch.h"
@@ -112,6 +113,19 @@ void update_decimal_sums(const PlannedAggregate& aggregate, const AggregateLayou
         const std::size_t before = text.size();
         text = sum.encode();
         if (text.size() != before) table.on_text_resize(rows.groups[i], before, text.size());
+    }
+}
+
+void update_hlls(const PlannedAggregate& aggregate, const AggregateLayout& layout, const GroupedRows& rows,
+                 GroupTable& table) {
+    const auto add = aggregate.kind == Aggregate::hll ? store::add_to_hll : store::merge_into_hll;
+    PlannedInput input = aggregate.input;
+    input.text_bytes_max = SIZE_MAX;  // its text is in no row
+    for (std::size_t i = 0; i < rows.rows.size(); ++i) {
+        std::string& sketch = text_of(layout, rows, i, aggregate.text, table);
+        const std::size_t before = sketch.size();
+        add(input_value(input, rows, i), sketch);
+        if (sketch.size() != before) table.on_text_resize(rows.groups[i], before, sketch.size());
     }
 }
 
@@ -237,6 +251,9 @@ void update_aggregates(const AggregateLayout& layout, const GroupedRows& rows, G
                 break;
             case Shape::argument:
                 update_arguments(aggregate, layout, rows, table);
+                break;
+            case Shape::hll:
+                update_hlls(aggregate, layout, rows, table);
                 break;
             case Shape::sketch:
             case Shape::spread:

@@ -37,6 +37,9 @@ std::optional<ColumnType> slot_type(const record::Schema& schema, const Aggregat
         case Aggregate::stddev_pop:
         case Aggregate::percentile_cont:
             return ColumnType::real;
+        case Aggregate::hll:
+        case Aggregate::hll_merge:
+            return ColumnType::blob;
         case Aggregate::sum:
         case Aggregate::percentile_disc:
             // Of integers too: one that does not fit 64 bits is REAL.

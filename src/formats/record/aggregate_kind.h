@@ -25,6 +25,26 @@ enum class AggregateKind : std::uint8_t {
     stddev_pop,
     percentile_cont,  // also median(x)
     percentile_disc,
+    hll,
+    hll_merge,
 };
+
+// Whether it gives a sketch of distinct values (store/hll.h).
+constexpr bool gives_hll(AggregateKind kind) {
+    return kind == AggregateKind::hll || kind == AggregateKind::hll_merge;
+}
+// Whether it tells values apart as DISTINCT does.
+constexpr bool takes_distinct(AggregateKind kind) {
+    return kind == AggregateKind::count_distinct || kind == AggregateKind::hll;
+}
+// Whether it is a percentile, exact or not.
+constexpr bool is_quantile(AggregateKind kind) {
+    return kind == AggregateKind::approx_quantile || kind == AggregateKind::percentile_cont ||
+           kind == AggregateKind::percentile_disc;
+}
+// Whether it is a variance or a standard deviation.
+constexpr bool is_spread(AggregateKind kind) {
+    return kind >= AggregateKind::var_samp && kind <= AggregateKind::stddev_pop;
+}
 
 }  // namespace weir::record

@@ -7,15 +7,20 @@
 namespace weir::sql {
 namespace {
 
+bool is_statistic(AggregateKind kind) {
+    return is_quantile(kind) || is_spread(kind);
+}
+
 // Says whether the aggregate computes with its values, and so gets the milliseconds of a TIMESTAMP(6).
 bool cuts_microseconds(AggregateKind kind, std::string_view argument) {
     return argument == record::microseconds_type && kind != AggregateKind::percentile_disc &&
-           (kind == AggregateKind::sum || kind == AggregateKind::avg || kind >= AggregateKind::approx_quantile);
+           (kind == AggregateKind::sum || kind == AggregateKind::avg || is_statistic(kind));
 }
 
 }  // namespace
 
 std::string aggregate_type(AggregateKind kind, const std::string& given, int semantics) {
+    if (gives_hll(kind)) return "BLOB";
     std::string argument = cuts_microseconds(kind, given) ? "TIMESTAMP" : given;
     if (given == "TIME" && semantics >= since::time_of_day &&
         (kind == AggregateKind::sum || kind == AggregateKind::avg))
@@ -24,14 +29,14 @@ std::string aggregate_type(AggregateKind kind, const std::string& given, int sem
             old_decimal_named(argument) ? old_decimal_named(argument) : record::DecimalType::named(argument)) {
         if (kind == AggregateKind::sum) return record::DecimalType{0, digits->scale}.name();
         if (kind == AggregateKind::avg) return record::DecimalType().name();
-        return kind >= AggregateKind::approx_quantile ? "REAL" : argument;
+        return is_statistic(kind) ? "REAL" : argument;
     }
     const bool is_number =
         argument == "INTEGER" || argument == "REAL" || argument == some_total || is_days_type(argument);
     const bool is_duration = argument == some_duration || (semantics >= since::typed_expressions &&
                                                            (argument == "INTERVAL" || argument == real_duration));
-    const bool gives_real = kind == AggregateKind::avg ||
-                            (kind >= AggregateKind::approx_quantile && kind != AggregateKind::percentile_disc);
+    const bool gives_real =
+        kind == AggregateKind::avg || (is_statistic(kind) && kind != AggregateKind::percentile_disc);
     if (is_duration && keeps_duration(kind)) return std::string(gives_real ? real_duration : argument);
     if (gives_real && is_days_type(argument) && keeps_duration(kind)) return std::string(real_days);
     if (gives_real)
@@ -57,7 +62,8 @@ AggregateArguments aggregate_arguments(AggregateKind kind, std::string_view valu
     if (kind == min || kind == max)
         return {.order = sort_function(value_type, semantics).empty() ? "" : "weir_json_key"};
     const bool sums = kind == sum || kind == avg;
-    if (!sums && kind < approx_quantile) return {};
+    if (kind == hll_merge) return {.convert = "weir_sketch"};
+    if (!sums && !is_statistic(kind)) return {};
     if (sums && value_type == "TIME" && semantics >= since::time_of_day) return {.convert = "weir_since_midnight"};
     if (cuts_microseconds(kind, value_type)) return {.convert = "weir_us_floor"};
     if (value_type == record::microseconds_type) return {};
@@ -84,7 +90,7 @@ bool counts_rows(AggregateKind kind) {
 }
 
 bool keeps_duration(AggregateKind kind) {
-    return !counts_rows(kind) && kind != AggregateKind::var_samp && kind != AggregateKind::var_pop;
+    return !counts_rows(kind) && !gives_hll(kind) && kind != AggregateKind::var_samp && kind != AggregateKind::var_pop;
 }
 
 }  // namespace weir::sql

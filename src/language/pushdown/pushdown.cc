@@ -519,7 +519,7 @@ class ScanPlanner {
         std::optional<Output> computed = terms_.aggregate(node, scan_.mode == Mode::parts);
         if (!computed) {
             // These do not care how many rows a part stands for.
-            const bool ignores_repeats = call.is_distinct || call.text == "min" || call.text == "max";
+            const bool ignores_repeats = call.is_distinct || types::has_word("min max hll", call.text);
             return scan_.mode == Mode::parts && ignores_repeats && rewrite_inside(node);
         }
         const auto column = [&](Output::Kind kind) {

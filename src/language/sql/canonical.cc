@@ -305,8 +305,9 @@ std::string_view general_view_feature(const CreateView& statement) {
     for (const auto* items : {&statement.items, &statement.inner_aggregates}) {
         for (const ViewItem& item : *items) {
             if (!item.filter_sql.empty()) return "FILTER";
-            if (item.aggregate >= AggregateKind::percentile_cont) return "a median or a percentile";
-            if (item.aggregate >= AggregateKind::var_samp) return "a variance or a standard deviation";
+            if (item.aggregate == AggregateKind::percentile_cont || item.aggregate == AggregateKind::percentile_disc)
+                return "a median or a percentile";
+            if (is_spread(item.aggregate)) return "a variance or a standard deviation";
             if (!item.computed_sql.empty()) return "a column that is computed from aggregates or GROUP BY terms";
         }
     }

@@ -7,6 +7,7 @@
 #include "record/path.h"
 #include "sql/flow_searches.h"
 #include "sql/member_reads.h"
+#include "sql/parse/view_aggregates.h"
 #include "sql/row_plan.h"
 #include "syntax/parser.h"
 
@@ -217,12 +218,12 @@ std::vector<std::string> distinct_arguments(const CreateView& view) {
     std::vector<std::string> arguments;
     for (const auto* items : {&view.items, &view.inner_aggregates})
         for (const ViewItem& item : *items)
-            if (item.aggregate == AggregateKind::count_distinct) arguments.push_back(item.argument_sql);
+            if (takes_distinct(item.aggregate)) arguments.push_back(item.argument_sql);
     if (!view.is_row_view) return arguments;
     const auto parsed = syntax::read_query(view.query.sql, syntax::Grammar::weir);
     if (!parsed) return arguments;
     for (const syntax::Expr& call : parsed.value().tree.exprs)
-        if (call.is_distinct && !call.args.empty())
+        if ((call.is_distinct || counts_uniques(call)) && !call.args.empty())
             arguments.emplace_back(parsed.value().tree.text(call.args[0]->span));
     return arguments;
 }

@@ -37,6 +37,7 @@ enum class Takes : std::uint8_t {
     format,       // text: printf()'s
     formatted,    // what printf() writes: the format says how
     size,         // an integer: how many bytes to make
+    sketch,       // a BLOB that hll() has made
 };
 
 // How the type of the result is found.
@@ -107,6 +108,11 @@ const Function* find_function(std::string_view name, std::size_t arguments);
 
 // Whether an expression of that SEMANTICS may call it: a flow's, or else a CHECK's or a DEFAULT's.
 bool is_allowed(const Function& function, int semantics, bool in_flow);
+
+// Whether it only tells its values apart, and so takes them as they are held.
+inline bool only_counts(const Function& function) {
+    return function.name == "count" || function.name == "hll" || function.name == "weir_moving_hll";
+}
 
 // What another database calls a function. `form` is SQL with $1, $2 ... for the arguments, and calls only rows of the
 // table. It has their types. Aliases came with SEMANTICS 3.

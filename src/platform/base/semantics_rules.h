@@ -38,6 +38,8 @@ constexpr int oversized_elements_left_out = 12;
 constexpr int corrected_results = 12;
 // An expression can have long chains of OR, AND and CASE, and constant patterns as long as those of a query.
 constexpr int long_expressions = 12;
+// Flows have hll(), hll_merge() and hll_count(), and views know uniq() and its like as count(DISTINCT).
+constexpr int unique_counts = 12;
 
 // A flow can read _value without a search (sql/flow_searches.h).
 constexpr int value_without_search = 11;

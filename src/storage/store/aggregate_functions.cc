@@ -16,6 +16,7 @@
 //   weir_exact_sum(d), weir_exact_avg(d)   of DECIMALs
 //   weir_first_present(x [, n]), weir_last_present(x [, n])
 //                                    of the values in the frame, number n from its start or its end: IGNORE NULLS
+//   hll(x), hll_merge(sketch)        see hll.h. With OVER, the binder calls weir_moving_hll and weir_moving_hll_merge
 //   weir_only(x)                     the first x, even if it is NULL, with a warning if there is a second
 //
 // Scans keep the same states (GroupStates) and add rows in the same order, so their results are equal to the last bit.
@@ -27,6 +28,7 @@
 #include "store/detail/product_sums.h"
 #include "store/detail/source_module.h"
 #include "store/exact_sum.h"
+#include "store/hll.h"
 #include "store/native_functions.h"
 
 #include <algorithm>
@@ -447,6 +449,43 @@ class OrderedJoin {
     std::size_t bytes_ = 0;
 };
 
+using AddToSketch = void (*)(const Value&, std::string&);
+
+template <AddToSketch add_value>
+class DistinctSketch {
+  public:
+    static constexpr StateTakes takes = StateTakes::values;
+    void add(ArgumentValues row) { add_value(row[0], sketch_); }
+    Value result(std::string&) const { return hll_value(sketch_); }
+    std::size_t bytes() const { return sketch_.capacity() - std::string().capacity(); }
+
+  private:
+    std::string sketch_;
+};
+
+// A sketch cannot subtract, so this keeps the values of the frame, and starts again when one has left.
+template <AddToSketch add_value>
+class MovingSketch {
+  public:
+    static constexpr StateTakes takes = StateTakes::values;
+    void add(ArgumentValues row) { values_.emplace_back(row[0]); }
+    void remove(ArgumentValues) {
+        values_.pop_front();
+        sketch_.clear();
+        added_ = 0;
+    }
+    Value result(std::string&) {
+        for (; added_ < values_.size(); ++added_)
+            add_value(values_[added_].get(), sketch_);
+        return hll_value(sketch_);
+    }
+
+  private:
+    std::deque<KeptValue> values_;
+    std::size_t added_ = 0;  // how many of them the sketch has
+    std::string sketch_;
+};
+
 // group_concat(text [, separator]), only for scans: SQLite has its own.
 class Concatenation {
   public:
@@ -562,6 +601,10 @@ constexpr AggregateFunction aggregate_functions[] = {
     {"weir_last_present", 1, add_aggregate<PresentValue<true>>},
     {"weir_last_present", 2, add_aggregate<PresentValue<true>>},
     {"weir_only", 1, add_aggregate<OnlyRow>},
+    {"weir_moving_hll", 1, add_aggregate<CalledState<MovingSketch<add_to_hll>>>},
+    {"weir_moving_hll_merge", 1, add_aggregate<CalledState<MovingSketch<merge_into_hll>>>},
+    shared_aggregate<DistinctSketch<add_to_hll>>("hll", 1),
+    shared_aggregate<DistinctSketch<merge_into_hll>>("hll_merge", 1),
     shared_aggregate<MostFrequent>("mode", 1),
     spread_aggregate<Spread::covariance, true>("var_samp", 1),
     spread_aggregate<Spread::covariance, true>("covar_samp", 2),

@@ -5,6 +5,7 @@
 #include "base/wire.h"
 #include "store/detail/function_table.h"
 #include "store/functions.h"
+#include "store/hll.h"
 
 #include <arpa/inet.h>
 #include <cstdint>
@@ -76,7 +77,36 @@ void address_bytes(sqlite3_context* context, int count, sqlite3_value** argument
         set_result(context, Value::of_blob(bytes));
 }
 
+// Whether the argument is NULL or a sketch. If not, the function's result is an error.
+bool check_sketch(sqlite3_context* context, const Value& value) {
+    if (value.type == ValueType::null || (value.type == ValueType::blob && !value.text.empty() && is_hll(value.text)))
+        return true;
+    fail_with(context,
+              concat("hll_merge() and hll_count() take a sketch that hll() has made, and got ",
+                     value.type == ValueType::blob   ? "a BLOB that is not one"
+                     : value.type == ValueType::text ? "a text"
+                                                     : "a number",
+                     ". To count values, write hll_count(hll(x))"),
+              Reason::invalid_value);
+    return false;
+}
+
+// weir_sketch(x) is x. It stands before each hll_merge(), so that all ways to compute that fail alike.
+void checked_sketch(sqlite3_context* context, int, sqlite3_value** arguments) {
+    if (const Value value = value_of(arguments[0]); check_sketch(context, value)) set_result(context, value);
+}
+
+void count_sketch(sqlite3_context* context, int, sqlite3_value** arguments) {
+    if (const Value value = value_of(arguments[0]); check_sketch(context, value))
+        sqlite3_result_int64(context, count_of_hll(value.text));
+}
+
 }  // namespace
+
+Status register_hll_functions(sqlite3* db) {
+    constexpr ScalarFunction functions[] = {{"hll_count", 1, count_sketch}, {"weir_sketch", 1, checked_sketch}};
+    return register_scalars(db, functions);
+}
 
 Status register_byte_functions(sqlite3* db) {
     constexpr ScalarFunction functions[] = {

@@ -241,6 +241,7 @@ class SqliteExpression final : public Expression {
         }
         if (semantics_ >= since::time_of_day) TRY(detail::register_time_of_day_functions(db, &warnings_));
         if (semantics_ >= since::web_functions) TRY(detail::register_web_functions(db));
+        if (semantics_ >= since::unique_counts) TRY(detail::register_hll_functions(db));
         if (semantics_ >= since::searches) TRY(detail::register_search_functions(db));
         if (semantics_ >= since::corrected_results) TRY(detail::register_postgres_functions(db));
         TRY(detail::status_of(db, sqlite3_create_module_v2(db, "batch", &batch_module, &source_, nullptr),

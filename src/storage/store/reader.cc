@@ -125,6 +125,7 @@ class SqliteReader final : public Reader {
         TRY(detail::register_microsecond_functions(db, &warnings_, false));
         TRY(detail::register_time_of_day_functions(db, &warnings_));
         TRY(detail::register_web_functions(db));
+        TRY(detail::register_hll_functions(db));
         TRY(detail::register_search_functions(db));
         TRY(detail::register_query_zone_functions(db));
         TRY(detail::register_quick_math(db));

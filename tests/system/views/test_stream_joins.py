@@ -104,7 +104,7 @@ def test_stream_joins_refusals_give_a_form_that_works():
                 ("SELECT amt FROM c JOIN o ON id = cust ORDER BY amt LIMIT 3", "unless it groups"),
                 ("SELECT count(*) AS n FROM o WHERE EXISTS (SELECT 1 FROM c WHERE id = cust)", "write o.cust"),
                 ("SELECT count(*) AS n FROM o, LATERAL (SELECT * FROM c WHERE id = cust) x", "row_number()"),
-                ("SELECT uniq(cust) AS n FROM o", "count(DISTINCT x)"), ("SELECT any(cust) AS n FROM o", "min(x)"),
+                ("SELECT any(cust) AS n FROM o", "min(x)"),
                 ("SELECT id FROM c UNION SELECT id FROM c UNION ALL SELECT id FROM c", "subquery"),
                 ("SELECT count(*) AS n FROM c JOIN o ON id = cust SEMANTICS 6", "cannot join")]:
             assert words in refusal(server, f"CREATE MATERIALIZED VIEW v AS {select}")[0], select

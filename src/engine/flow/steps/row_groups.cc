@@ -1,18 +1,23 @@
 // GROUP BY over rows that come and go: the step `group` of a row view.
 //
 // Counts and sums subtract exactly. The other aggregates keep their values in order, so that the next one is there when
-// the first goes. Over events, which never go, min, max and their relatives keep only the first.
+// the first goes. Over events, which never go, min, max and their relatives keep only the first. A
+// sketch only grows, unless a row leaves with values that no new row has. Then it is made again from the rows that
+// stay.
 //
 //   key                         name                 value
 //   step | group                "a"                  rows i64 | for each aggregate: its words and texts
 //                               "r"                  the group's row
 //   step | aggregate | group    the value            count i64 | the value    count(DISTINCT), percentiles
+//                               row's key            the value                sketches, unless over events
 //                               order | row's key    the value                the others
-//   step | 'x' | aggregate | group                   the name of the best value that has expired, in a rollup
+//   step | 'x' | aggregate | group                   the name of the best value that has expired, in a rollup;
+//                                                    or the sketch of all that have
 #include "base/wire.h"
 #include "flow/row_flow.h"
 #include "record/exact_number.h"
 #include "store/exact_sum.h"
+#include "store/hll.h"
 #include "store/native_functions.h"
 #include "stream/row_key.h"
 #include "stream/spread.h"
@@ -37,16 +42,20 @@ using stream::Timeline;
 
 constexpr std::size_t joined_values_bytes_max = 4 * limits::mib;  // of string_agg and array_agg, in one group
 
-enum class Keeps : std::uint8_t { count, sum, spread, counted_values, ordered_values };
+enum class Keeps : std::uint8_t { count, sum, spread, counted_values, ordered_values, sketch };
 
 Keeps what_it_keeps(const sql::RowAggregate& aggregate) {
     const Aggregate kind = aggregate.kind;
     if (aggregate.separator) return Keeps::ordered_values;
     if (kind == Aggregate::count || kind == Aggregate::count_star) return Keeps::count;
     if (kind == Aggregate::sum || kind == Aggregate::avg) return Keeps::sum;
-    if (kind >= Aggregate::var_samp && kind <= Aggregate::stddev_pop) return Keeps::spread;
-    return kind == Aggregate::count_distinct || kind >= Aggregate::approx_quantile ? Keeps::counted_values
-                                                                                   : Keeps::ordered_values;
+    if (is_spread(kind)) return Keeps::spread;
+    if (gives_hll(kind)) return Keeps::sketch;
+    return kind == Aggregate::count_distinct || is_quantile(kind) ? Keeps::counted_values : Keeps::ordered_values;
+}
+
+void add_to_sketch(const sql::RowAggregate& aggregate, const Value& value, std::string& sketch) {
+    (aggregate.kind == Aggregate::hll ? store::add_to_hll : store::merge_into_hll)(value, sketch);
 }
 
 // words[0] counts the values, and words[1] those that are no integers. A sum goes on with its integers in 128 bits and
@@ -56,6 +65,8 @@ struct Accumulator {
     std::array<std::uint64_t, stream::spread_words> words{};
     std::array<std::string, stream::spread_texts> texts;
     bool is_changed = false;
+    // Sketches of this change, which are not stored: the values that came, and those that went and did not come back.
+    std::string came, gone;
 
     store::int128 whole() const {
         return static_cast<store::int128>(store::uint128{words[whole_at + 1]} << 64 | words[whole_at]);
@@ -113,6 +124,7 @@ class ChangedGroup {
                 stream::add_to_spread(static_cast<double>(wide(value)), to.words.data(), to.texts.data(), times);
             if (keeps == Keeps::counted_values) TRY(count_value(a, value, times * repeats));
             if (keeps == Keeps::ordered_values) TRY(order_value(a, row_key, row, times));
+            if (keeps == Keeps::sketch) TRY(sketch_value(a, row_key, value, times));
         }
         return {};
     }
@@ -136,8 +148,11 @@ class ChangedGroup {
                 out.u64(accumulators_[a].words[w]);
             for (std::size_t t = 0; words == stream::spread_words && t < stream::spread_texts; ++t)
                 out.bytes(accumulators_[a].texts[t]);
-            if (!accumulators_[a].is_changed && step_.keys.size() + a < before.size())
-                append_row_value(change.after, before[step_.keys.size() + a]);
+            const std::size_t column = step_.keys.size() + a;
+            if (!accumulators_[a].is_changed && column < before.size())
+                append_row_value(change.after, before[column]);
+            else if (gives_hll(step_.aggregates[a].kind))
+                TRY(append_sketch(a, column < before.size() ? before[column] : Value(), change.after));
             else if (step_.aggregates[a].separator)
                 TRY(append_joined_or_null(a, oversized, change.after));
             else
@@ -164,9 +179,9 @@ class ChangedGroup {
     Status expire(std::string_view row_key, RowValues row) {
         for (std::size_t a = 0; a < accumulators_.size(); ++a) {
             const sql::RowAggregate& aggregate = step_.aggregates[a];
-            if (what_it_keeps(aggregate) != Keeps::ordered_values || aggregate.separator ||
-                row[aggregate.needed].type == ValueType::null)
-                continue;
+            if (row[aggregate.needed].type == ValueType::null) continue;
+            if (what_it_keeps(aggregate) == Keeps::sketch) TRY(expire_sketch(a, row_key, row[aggregate.value]));
+            if (what_it_keeps(aggregate) != Keeps::ordered_values || aggregate.separator) continue;
             const std::string name = ordered_name(aggregate, row_key, row);
             const std::optional<std::string> best(TRY(state_.get_name(values_key(a, 'x'), "")));
             if (best) TRY(state_.erase_name(values_key(a), std::max(*best, name)));
@@ -256,6 +271,57 @@ class ChangedGroup {
         }
         append_row_value(value, row[aggregate.value]);
         TRY(times > 0 ? state_.put_name(key, name, value) : state_.erase_name(key, name));
+        return {};
+    }
+
+    Status sketch_value(std::size_t a, std::string_view row_key, const Value& value, int times) {
+        const sql::RowAggregate& aggregate = step_.aggregates[a];
+        Accumulator& to = accumulators_[a];
+        add_to_sketch(aggregate, value, times > 0 ? to.came : to.gone);
+        if (step_.only_grows) return {};
+        if (times < 0) {
+            TRY(state_.erase_name(values_key(a), row_key));
+            return {};
+        }
+        std::string own, kept;
+        add_to_sketch(aggregate, value, own);
+        if (!to.gone.empty()) store::merge_hlls(own, to.gone);
+        if (to.gone == own) to.gone.clear();
+        append_row_value(kept, value);
+        TRY(state_.put_name(values_key(a), row_key, kept));
+        return {};
+    }
+
+    Result<std::string> expired_sketch(std::size_t a) {
+        std::string sketch(TRY(state_.get_name(values_key(a, 'x'), "")).value_or(""));
+        if (!store::is_hll(sketch)) return malformed();
+        return sketch;
+    }
+
+    Status expire_sketch(std::size_t a, std::string_view row_key, const Value& value) {
+        std::string sketch = TRY(expired_sketch(a));
+        add_to_sketch(step_.aggregates[a], value, sketch);
+        TRY(state_.put_name(values_key(a, 'x'), "", sketch));
+        TRY(state_.erase_name(values_key(a), row_key));
+        return {};
+    }
+
+    Status append_sketch(std::size_t a, const Value& before, std::string& row) {
+        std::string sketch;
+        if (accumulators_[a].gone.empty()) {
+            sketch = std::move(accumulators_[a].came);
+            store::merge_into_hll(before, sketch);
+        } else {
+            sketch = TRY(expired_sketch(a));
+            std::vector<Value> values;
+            TRY(state_.for_each_name(values_key(a), "", [&](const Timeline::Item& item) -> Result<bool> {
+                values.clear();
+                TRY(read_row(item.value, values));
+                add_to_sketch(step_.aggregates[a], values.at(0), sketch);
+                return true;
+            }));
+        }
+        append_row_value(row, store::hll_value(sketch));
         return {};
     }
 

@@ -23,6 +23,7 @@
 //   approx_quantile                         those of a sketch (sketch.h), one for all quantiles of an x
 //   percentile_cont, percentile_disc        those of sketch.h, one for all percentiles of an x
 //   var_samp, stddev_samp ...              those of spread.h
+//   hll, hll_merge                          no words, and the sketch as a text (store/hll.h)
 #pragma once
 
 #include "base/result.h"
@@ -62,6 +63,7 @@ enum class Shape : std::uint8_t {
     spread,
     percentiles,
     sum_decimal,
+    hll,
 };
 
 // The size of one accumulator.

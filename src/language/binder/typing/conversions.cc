@@ -129,6 +129,7 @@ class Conversions {
         if (node.text == "nullif" && node.args.size() == 2) equate_members(node.args);
         const Nodes args = node.args;
         const TypeSet first = args[0]->type;
+        if (node.calls({"hll", "hll_merge"})) return sketch(node);
         if (node.written != nullptr ? node.written->is_distinct : node.source.starts_with("count(DISTINCT")) {
             group_by_value(typed_, *args[0]);
             if (node.text == "count") group_members(typed_, *args[0]);
@@ -147,6 +148,25 @@ class Conversions {
         if (function->parameters.at(0) == types::Takes::ordered) extreme(node);
         if (function->gives.rule == types::Rule::mean && node.type.is(of::stamp))
             typed_.apply(node, "bucket($1, '1ms')", of::timestamp);  // whole milliseconds
+    }
+
+    // hll() hashes what count(DISTINCT) compares.
+    void sketch(Node& node) {
+        Node& value = *node.args[0];
+        if (node.text == "hll") {
+            if (value.kind == Kind::collate)
+                typed_.fail_near(node,
+                                 "a sketch counts values exactly as they are, so COLLATE cannot apply: use lower(x)");
+            group_by_value(typed_, value);
+            group_members(typed_, value);
+        } else if (!value.calls({"weir_sketch"})) {
+            const AggregateArguments taken = aggregate_arguments(AggregateKind::hll_merge, {}, {}, typed_.semantics());
+            typed_.apply(value, concat(taken.convert, "($1)"), of::blob);
+        }
+        if (node.written == nullptr || node.written->over == nullptr || node.written->is_distinct) return;
+        Node* moving = typed_.call("weir_moving_" + node.text, node, node.args);
+        moving->tail = node.tail;
+        TypedTree::respell(node, *moving);
     }
 
     // True: its arguments need nothing more.

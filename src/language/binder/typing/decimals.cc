@@ -303,10 +303,11 @@ class Decimals {
                 if (function.kind == types::Kind::table) to_real(given);
                 return;
             case key:
+            case sketch:
                 return;
             case value:
                 if (types::has_word("epoch_ms rfc3339", function.name)) return to_real(given);
-                if (!passes_it_on && function.name != "count") to_any(given);
+                if (!passes_it_on && !only_counts(function)) to_any(given);
                 return;
             case condition:
                 return to_truth(given);

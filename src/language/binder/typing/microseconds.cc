@@ -268,7 +268,7 @@ class Microseconds {
         if (function.name == "percentile_disc" && index == 0) return;  // it picks one of its values
         const bool reads_number = function.name.starts_with("weir_") || function.name == "epoch_ms";
         const bool passes_it_on = index == 0 && function.gives.rule == types::Rule::first;
-        if (takes == value && !reads_number && (passes_it_on || function.name == "count")) return;
+        if (only_counts(function) || (takes == value && !reads_number && passes_it_on)) return;
         if ((takes == value && !reads_number) || takes == text || takes == json_value)
             microseconds_to_text(typed_, given);
         microseconds_to_timestamp(typed_, given);

@@ -66,6 +66,7 @@ enum class Operation : std::uint8_t {
     to_time,
     to_condition,
     to_document,
+    to_sketch,
     cast_to_number,
     cast_to_boolean,
     cast_to_time,
@@ -145,6 +146,7 @@ constexpr auto signatures = std::to_array<Signature>({
     {to_time, times | number | text | member | interval},
     {to_condition, boolean | number | member},
     {to_document, text | member | blob},
+    {to_sketch, blob},
     {cast_to_number, numeric | interval | stamp},
     {cast_to_boolean, numeric},
     {cast_to_time, times | number | text | member},
@@ -208,6 +210,7 @@ std::optional<Operation> operation_for(types::Takes parameter) {
     if (parameter == types::Takes::integer || parameter == types::Takes::size) return to_count;
     if (parameter == types::Takes::quantity) return to_quantity;
     if (parameter == types::Takes::timestamp) return to_time;
+    if (parameter == types::Takes::sketch) return to_sketch;
     return std::nullopt;
 }
 
@@ -296,7 +299,9 @@ class Check {
     void operand(Operation operation, const Node& value, std::string_view taker) {
         if (const Families family = family_of(value.type); !takes(operation, family))
             doubt(taker, " does not take ", name(family), ", so the result may mean nothing",
-                  (family & times) != 0 ? "; epoch_ms(x) gives the milliseconds of a time" : "; convert it first");
+                  operation == to_sketch  ? "; it takes a sketch, which hll(x) makes of values"
+                  : (family & times) != 0 ? "; epoch_ms(x) gives the milliseconds of a time"
+                                          : "; convert it first");
     }
 
     void cast(Operation operation, const Node& value, std::string_view type) {

@@ -75,7 +75,7 @@ class PlainCall {
         if (form == CallForm::in) return become("instr($2, $1)");
         if (!args_.empty() && args_[0]->kind == Kind::field) field(*args_[0]);
         if (const types::Alias* alias = types::find_alias(name_, args_.size())) become(alias->form);
-        if (call_.calls({"count"}) && call_.args.size() == 1 && call_.args[0]->kind == Kind::row)
+        if (call_.calls({"count", "hll"}) && call_.args.size() == 1 && call_.args[0]->kind == Kind::row)
             make_one_value(typed_, *call_.args[0]);
     }
 

@@ -142,6 +142,7 @@ std::optional<Type> argument_type(types::Takes takes, Type given) {
     using enum types::Takes;
     if (takes == common || takes == ordered) return Type::unknown;
     if (takes == condition) return argument_type('b', given);
+    if (takes == sketch && given == Type::unknown) return Type::bytea;
     if (takes == integer || takes == size) return argument_type('i', given);
     if ((takes == number || takes == quantity) && given != Type::interval && !(takes == quantity && is_moment(given)))
         return argument_type('f', given);

@@ -42,8 +42,8 @@ bool aggregates_in_any_order(const syntax::Tree& tree, const QueryNames& names, 
             const bool adds = types::has_word(adding_aggregates, node.text);
             const bool picks = adds ? node.is_distinct : types::has_word(picking_aggregates, node.text);
             aggregates = true;
-            sees_order = sees_order ||
-                         (picks ? node.args.empty() || !can_be_shown(node.args[0]) : !adds && node.text != "count");
+            sees_order = sees_order || (picks ? node.args.empty() || !can_be_shown(node.args[0])
+                                              : !adds && !types::has_word("count hll hll_merge", node.text));
             return false;
         }
         const QueryNames::Column* column = names.column_of(node);

@@ -39,9 +39,10 @@ ScanOutput::Kind pushed_aggregate(const syntax::Expr& call) {
                                                                   {"percentile_cont", Kind::percentile_cont},
                                                                   {"percentile_disc", Kind::percentile_disc},
                                                                   {"approx_quantile", Kind::approx_quantile}};
-    constexpr auto functions = std::to_array<std::string_view>(
-        {"var_samp", "var_pop", "stddev_samp", "stddev_pop", "covar_samp", "covar_pop", "corr", "mode", "first", "last",
-         "arg_min", "arg_max", "group_concat", "weir_join", "json_group_array", "json_group_object"});
+    constexpr auto functions =
+        std::to_array<std::string_view>({"var_samp", "var_pop", "stddev_samp", "stddev_pop", "covar_samp", "covar_pop",
+                                         "corr", "mode", "first", "last", "arg_min", "arg_max", "group_concat",
+                                         "weir_join", "json_group_array", "json_group_object", "hll", "hll_merge"});
     for (const auto& [name, kind] : kinds)
         if (name == call.text) return kind;
     if (call.args.size() == 1 && call.text == "min") return Kind::min;

@@ -334,6 +334,8 @@ class ViewParser {
             cursor_.require(since::ordered_aggregates);
         if (std::ranges::any_of(cursor_.parsed_expressions()->exprs, orders_by_argument))
             cursor_.require(since::aggregates_by_argument);
+        if (std::ranges::any_of(cursor_.parsed_expressions()->exprs, counts_uniques))
+            cursor_.require(since::unique_counts);
         TRY(cursor_.settle_semantics(view_.semantics, view_.is_semantics_implied));
         if (const std::string_view feature = general_view_feature(view_);
             semantics_ != nullptr && view_.semantics < since::general_views && !feature.empty())

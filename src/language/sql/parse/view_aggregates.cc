@@ -13,7 +13,7 @@ namespace weir::sql {
 namespace {
 
 // The first name of a kind is the canonical one.
-constexpr std::array<std::pair<std::string_view, AggregateKind>, 26> aggregates = {{
+constexpr std::array<std::pair<std::string_view, AggregateKind>, 31> aggregates = {{
     {"count", AggregateKind::count},
     {"sum", AggregateKind::sum},
     {"min", AggregateKind::min},
@@ -40,6 +40,11 @@ constexpr std::array<std::pair<std::string_view, AggregateKind>, 26> aggregates 
     {"max_by", AggregateKind::arg_max},
     {"argmin", AggregateKind::arg_min},
     {"min_by", AggregateKind::arg_min},
+    {"hll", AggregateKind::hll},
+    {"hll_merge", AggregateKind::hll_merge},
+    {"uniq", AggregateKind::count_distinct},
+    {"uniqexact", AggregateKind::count_distinct},
+    {"approx_count_distinct", AggregateKind::count_distinct},
 }};
 // Aggregates of SQLite and of the dialect's plan that views do not have yet.
 constexpr std::string_view other_aggregates =
@@ -49,7 +54,6 @@ constexpr std::string_view other_aggregates =
 constexpr std::string_view rewritten_functions = "convert_from date_bin grouping substring";
 // Those that a view has under another name.
 constexpr auto other_spellings = std::to_array<std::pair<std::string_view, std::string_view>>({
-    {"uniq uniqexact approx_count_distinct", "count(DISTINCT x)"},
     {"any any_value", "min(x), or last(x ORDER BY ts)"},
     {"count_if countif", "count(*) FILTER (WHERE condition)"},
     {"sumif", "sum(x) FILTER (WHERE condition)"},
@@ -65,10 +69,6 @@ bool is_bare_call(const Cursor& cursor, const syntax::Expr& expr) {
 
 bool is_first_or_last(AggregateKind kind) {
     return kind == AggregateKind::first || kind == AggregateKind::last;
-}
-
-bool takes_share(AggregateKind kind) {
-    return kind == AggregateKind::approx_quantile || kind >= AggregateKind::percentile_cont;
 }
 
 Status read_share(const Cursor& cursor, const std::string& name, AggregateCall& call) {
@@ -112,15 +112,15 @@ Result<const syntax::Expr*> read_arguments(const Cursor& cursor, const syntax::E
     }
     if (name == "median") {
         call.quantile = 0.5;
-    } else if (call.kind == AggregateKind::arg_max || call.kind == AggregateKind::arg_min || takes_share(call.kind)) {
+    } else if (call.kind == AggregateKind::arg_max || call.kind == AggregateKind::arg_min || is_quantile(call.kind)) {
         if (expr.args.size() != 2 || expr.call_form != syntax::CallForm::plain) {
-            const char* how = takes_share(call.kind)                ? "(x, 0.99)"
+            const char* how = is_quantile(call.kind)                ? "(x, 0.99)"
                               : call.kind == AggregateKind::arg_max ? "(x, y) is the x where y is greatest"
                                                                     : "(x, y) is the x where y is least";
             return cursor.error(first, "expected two arguments: " + name + how);
         }
         call.second = expr.args[1]->span;
-        TRY(takes_share(call.kind) ? read_share(cursor, name, call) : refuse_aggregates(cursor, *expr.args[1]));
+        TRY(is_quantile(call.kind) ? read_share(cursor, name, call) : refuse_aggregates(cursor, *expr.args[1]));
         return expr.args[0];
     }
     if (expr.args.size() > 1) return cursor.error(first, name + "() takes one argument");
@@ -215,6 +215,11 @@ Status refuse_aggregate(const Cursor& cursor, const syntax::Expr& call) {
 bool orders_by_argument(const syntax::Expr& call) {
     if (call.kind != syntax::Kind::call || call.args.size() != 2) return false;
     return types::has_word("first last argmax max_by argmin min_by", call.text);
+}
+
+bool counts_uniques(const syntax::Expr& call) {
+    return call.kind == syntax::Kind::call &&
+           types::has_word("hll hll_merge uniq uniqexact approx_count_distinct", call.text);
 }
 
 Status check_function_exists(const Cursor& cursor, const syntax::Expr& call) {

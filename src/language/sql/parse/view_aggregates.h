@@ -43,6 +43,9 @@ Status refuse_aggregate(const Cursor& cursor, const syntax::Expr& call);  // wit
 // Whether it is an aggregate such as max_by(x, ts), which needs since::aggregates_by_argument.
 bool orders_by_argument(const syntax::Expr& call);
 
+// Whether it is an aggregate such as hll(x) or uniq(x), which needs since::unique_counts.
+bool counts_uniques(const syntax::Expr& call);
+
 // Call this after an argument has failed. An unknown function may be meant as an aggregate, and then the error about
 // its ungrouped argument would mislead.
 Status check_function_exists(const Cursor& cursor, const syntax::Expr& call);
@@ -56,6 +59,6 @@ std::string aggregate_text(const ViewItem& item);
 // For messages.
 constexpr std::string_view aggregate_names =
     "count, sum, min, max, avg, first, last, arg_max, arg_min, stddev, variance, median, percentile_cont, "
-    "percentile_disc and approx_quantile";
+    "percentile_disc, approx_quantile, hll and hll_merge";
 
 }  // namespace weir::sql

@@ -316,7 +316,7 @@ class RowViewPlanner::EventGroups {
         Exprs inputs = parts_of(call);
         std::erase(inputs, call.filter);
         const bool can_split =
-            known && known->kind != AggregateKind::count_distinct && known->kind < AggregateKind::approx_quantile;
+            known && known->kind != AggregateKind::count_distinct && known->kind <= AggregateKind::arg_min;
         if (can_split && std::ranges::any_of(inputs, [this](const Expr* one) { return is_own(*one); }) &&
             std::ranges::all_of(inputs, [this](const Expr* one) { return reads_only_events(*one); }))
             return split_aggregate(call);
@@ -383,7 +383,7 @@ Status RowViewPlanner::check_counts_groups(const Expr& call) const {
     if (known && (kind == AggregateKind::first || kind == AggregateKind::last) && known->second.empty())
         return refuse(call.token, concat("over a stream that is joined, ", call.text, "() needs an order: write ",
                                          call.text, "(x ORDER BY ts)"));
-    if (known ? kind < AggregateKind::var_samp || kind > AggregateKind::stddev_pop : call.is_distinct) return {};
+    if (known ? !is_spread(kind) : call.is_distinct) return {};
     return refuse(call.token, concat("this view groups a stream's events before it joins them, and ", call.text,
                                      "() needs each event"));
 }

@@ -102,9 +102,10 @@ Result<RowViewPlanner::AggregateInputs> RowViewPlanner::plan_aggregate(RowScope&
     if (kind == count_star) return AggregateInputs();
     if (orders_by_argument(call))
         TRY(require(since::aggregates_by_argument, call.token, call.text + "() with two arguments"));
+    if (counts_uniques(call)) TRY(require(since::unique_counts, call.token, call.text + "()"));
     const Expr& argument = call.is_within_group ? *call.order_by[0].value : *call.args[0];
-    TypedTerm value = TRY(term_of(scope, argument, kind == count_distinct ? Role::distinct : Role::value));
-    if (kind == count_distinct) value = by_value(value);
+    TypedTerm value = TRY(term_of(scope, argument, takes_distinct(kind) ? Role::distinct : Role::value));
+    if (takes_distinct(kind)) value = by_value(value);
     if (kind == count || kind == count_distinct) return AggregateInputs{value, value};
     if (kind == first || kind == last) made.order = TRY(order_of_rows(scope, call, map));
     const std::string type = aggregate_type(kind, value.type, semantics_newest);

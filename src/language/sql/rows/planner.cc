@@ -26,6 +26,7 @@ Result<RowPlan> RowViewPlanner::plan(const syntax::Query& query) {
                           "a view needs an aggregate or GROUP BY, or ORDER BY ... LIMIT, if it reads a stream; "
                           "CREATE STREAM ... AS SELECT filters and reshapes events"));
     plan_.can_roll_up = TRY(plan_rollup());
+    TRY(check_sketches());
     follow_expiry();
     const auto has_pairs = [](const RowStep& step) {
         return step.kind == RowStep::Kind::join && step.join.kind != RowJoin::Kind::look_up;

@@ -323,6 +323,7 @@ class RowViewPlanner {
 
     // Gives the finished plan the view's KEEP. Returns whether it is a rollup, or could be one.
     Result<bool> plan_rollup();
+    Status check_sketches();  // of the finished plan
 
     // ---- expiry.cc
 

@@ -77,6 +77,21 @@ std::optional<RowRollup> bucket_of_group(const std::vector<RowStep>& steps, cons
 
 }  // namespace
 
+// When a row leaves, its group's sketch is made again from all the others. That is rare only among windows.
+Status RowViewPlanner::check_sketches() {
+    const RowStep* const of_windows = only_group_of(plan_.steps);
+    for (const RowStep& step : plan_.steps) {
+        if (step.only_grows || &step == of_windows ||
+            std::ranges::none_of(step.aggregates, record::gives_hll, &RowAggregate::kind))
+            continue;
+        return refuse(0,
+                      "a sketch cannot subtract, so a view can have hll() and hll_merge() only if it groups the events "
+                      "of a stream, or only filters and groups one view with TUMBLE or HOP, or one rollup. For rows "
+                      "that change, use count(DISTINCT x), or end the statement with REFRESH EVERY 1m");
+    }
+    return {};
+}
+
 Result<bool> RowViewPlanner::plan_rollup() {
     RowStep* const group = only_group_of(plan_.steps);
     std::optional<RowRollup> rollup =

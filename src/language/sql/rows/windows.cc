@@ -145,11 +145,15 @@ Result<std::string> RowViewPlanner::plan_window_aggregate(RowScope& scope, const
                                          "() cannot have OVER in a view: use row_number, rank, dense_rank, lag, lead, "
                                          "first_value, last_value or an aggregate such as sum"));
     }
-    if (call.is_distinct || (!call.order_by.empty() && !call.is_within_group))
+    if (gives_hll(kind))
+        return refuse(call.token, concat(call.text,
+                                         "() cannot have OVER in a view that follows each change: end the "
+                                         "statement with REFRESH EVERY 1m, or use it in a query"));
+    if (kind == AggregateKind::count_distinct || call.is_distinct || (!call.order_by.empty() && !call.is_within_group))
         return refuse(call.token,
                       "an aggregate with OVER cannot have DISTINCT or an ORDER BY of its own: compute it with GROUP BY "
                       "in a subquery, and join that");
-    const bool rereads = !known || kind == AggregateKind::approx_quantile || kind >= AggregateKind::percentile_cont;
+    const bool rereads = !known || is_quantile(kind);
     const bool has_one_frame =
         (made.has_peers && !is_ordered) || (made.first == -unbounded_rows && made.last == unbounded_rows);
     if (rereads && !has_one_frame && (made.measured || made.last - made.first >= reread_frame_rows_max))

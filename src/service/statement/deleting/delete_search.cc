@@ -168,10 +168,10 @@ void DeleteSearch::note_counted_values(const apply::ViewDefinition& flow, Doomed
         return !doomed.count || std::ranges::any_of(sql::names_in(argument), is_named);
     };
     if (std::ranges::none_of(sql::distinct_arguments(view.value()), keeps_values)) return;
-    append_all(
-        doomed.note, doomed.note.empty() ? "not reached: " : ". Also not reached: ",
-        "the values that count(DISTINCT ...) remembers for the groups that stay. Delete those groups, or replace "
-        "the view");
+    append_all(doomed.note, doomed.note.empty() ? "not reached: " : ". Also not reached: ",
+               "the values that count(DISTINCT ...) remembers for the groups that stay, or their short hashes in "
+               "hll(). Delete those groups, or replace "
+               "the view");
 }
 
 // Every relation has the name that the condition may use for its columns.

@@ -91,6 +91,7 @@ Status register_time_of_day_functions(sqlite3* db, ValueWarnings* warnings);
 Status register_web_functions(sqlite3* db);
 Status register_query_zone_functions(sqlite3* db);
 Status register_byte_functions(sqlite3* db);
+Status register_hll_functions(sqlite3* db);  // the scalar ones
 Status register_canonical_forms(sqlite3* db, ValueWarnings* warnings);
 Status register_json_predicates(sqlite3* db);
 Status register_later_string_functions(sqlite3* db);
