@@ -17,7 +17,7 @@
 // Empty text is absent for INTEGER, REAL, BOOLEAN and TIMESTAMP. A DEFAULT stands in for what is absent (before NOT
 // NULL is tested), not for what cannot be read, unless the column is NOT NULL. It is a literal here: catalogs evaluate
 // the others once and for all (default_fault()); what is none counts as none. DEDUP KEY and EVENT TIME are asked of the
-// event itself, whatever their DEFAULT.
+// event itself, whatever their DEFAULT. The door has written a DEFAULT now() into it (now_default.h).
 //
 // A record's key and headers are read as text is, except that BLOB takes their bytes and JSON parses them. A null value
 // is checked as {}, and once it is stored all columns of the value are null. With ON ERROR KEEP any bytes are an event:

@@ -604,7 +604,9 @@ Status check_change(const CreateStream& from, const CreateStream& to, bool chang
     }
     const auto is_same = [&](int a, int b) {
         if (!changes_columns || a < 0 || b < 0) return a == b;
-        return reads_alike(old.columns[static_cast<std::size_t>(a)], now.columns[static_cast<std::size_t>(b)]);
+        const record::Column& before = old.columns[static_cast<std::size_t>(a)];
+        const record::Column& after = now.columns[static_cast<std::size_t>(b)];
+        return a == old.event_time ? reads_time_alike(before, after) : reads_alike(before, after);
     };
     for (std::size_t c = old.columns.size(); !changes_columns && c < now.columns.size(); ++c) {
         if (now.columns[c].not_null && now.columns[c].default_sql.empty())

@@ -507,7 +507,9 @@ Status change_column(CreateStream& stream, const AlterStream::ColumnChange& chan
             break;
     }
     const std::string role = role_of(stream, index);
-    if (!role.empty() && (change.kind == ChangeKind::drop || !reads_alike(before, column))) {
+    // A key refuses DEFAULT now() by itself.
+    const bool is_alike = index == schema.event_time ? reads_time_alike(before, column) : reads_alike(before, column);
+    if (!role.empty() && (change.kind == ChangeKind::drop || !is_alike)) {
         const char* const advice =
             stream.is_table ? ", so it can only be renamed. To change it, create another table"
             : index == schema.event_time || index == schema.event_clock || index == schema.partition_by
@@ -525,6 +527,15 @@ bool reads_alike(const record::Column& a, const record::Column& b) {
            a.default_sql == b.default_sql && (a.not_null == b.not_null || a.default_sql.empty()) &&
            a.earlier_defaults == b.earlier_defaults && a.number_format == b.number_format &&
            (a.time_rule == b.time_rule || (a.time_rule && b.time_rule && b.time_rule->continues(*a.time_rule)));
+}
+
+bool reads_time_alike(const record::Column& a, record::Column b) {
+    if (b.default_sql.empty() || record::has_now_default(b)) {
+        b.default_sql = a.default_sql;
+        b.default_keeps_null = a.default_keeps_null;
+        b.earlier_defaults = a.earlier_defaults;
+    }
+    return reads_alike(a, b);
 }
 
 std::vector<ColumnFate> column_fates(const record::Schema& from, const record::Schema& to, Format in_force) {
@@ -604,6 +615,8 @@ Status require_column_formats(const record::Schema& schema, Format in_force) {
         if (record::has_now_default(column) && !column.further_paths.empty())
             TRY(require_format(in_force, since::now_default_with_paths, "a second path of a DEFAULT now()"));
     }
+    if (schema.event_time >= 0 && record::has_now_default(schema.columns[static_cast<std::size_t>(schema.event_time)]))
+        TRY(require_format(in_force, since::now_default_of_time, "an EVENT TIME with DEFAULT now()"));
     return {};
 }
 

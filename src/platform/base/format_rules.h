@@ -27,6 +27,7 @@ constexpr Format column_limits = Format::v11;           // VARCHAR(n) and DECIMA
 constexpr Format earlier_paths = Format::v11;           // stored events keep the paths that a column had
 constexpr Format later_if_absent = Format::v11;         // a DEFAULT gains IF ABSENT only for later events
 constexpr Format now_default_with_paths = Format::v11;  // a column with DEFAULT now() reads several members
+constexpr Format now_default_of_time = Format::v11;     // the EVENT TIME has DEFAULT now()
 
 // Format 11: the PostgreSQL port.
 constexpr Format translated_flows = Format::v11;  // the clause TRANSLATED

@@ -754,18 +754,21 @@ class StreamParser {
         return {};
     }
 
-    // Time and identity are asked of the event itself: there a DEFAULT would be silently of no use.
+    // Time and identity are asked of the event itself: there a DEFAULT would be silently of no use. Only now() is
+    // written into the event.
     Status check_defaults() const {
         for (std::size_t c = 0; c < stream_.schema.columns.size(); ++c) {
             const Places& places = stream_.default_places[c];
             if (places.empty()) continue;
             const bool is_time =
                 stream_.schema.event_time == static_cast<int>(c) || stream_.schema.event_clock == static_cast<int>(c);
-            if (is_time || std::ranges::count(stream_.schema.dedup_key, static_cast<int>(c)) > 0)
-                return error_at(
-                    origin_of(places, 0),
-                    concat("DEFAULT of column ", stream_.schema.columns[c].name, ": an event without its ",
-                           is_time ? "EVENT TIME" : "DEDUP KEY", " is always rejected; remove the DEFAULT"));
+            const bool is_key = std::ranges::count(stream_.schema.dedup_key, static_cast<int>(c)) > 0;
+            if (is_key || (is_time && !record::has_now_default(stream_.schema.columns[c])))
+                return error_at(origin_of(places, 0),
+                                concat("DEFAULT of column ", stream_.schema.columns[c].name, ": an event without its ",
+                                       is_key ? "DEDUP KEY is always rejected; remove the DEFAULT"
+                                              : "EVENT TIME is always rejected, unless that is a TIMESTAMP with "
+                                                "DEFAULT now(); write that, or remove the DEFAULT"));
         }
         return {};
     }

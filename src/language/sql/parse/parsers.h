@@ -63,6 +63,8 @@ Result<AlterStream> table_alteration(const CreateStream& table, AlterStream stat
 Status change_column(CreateStream& stream, const AlterStream::ColumnChange& change, bool migrates);
 // Whatever their names and CHECKs are. `b` may have gained paths.
 bool reads_alike(const record::Column& a, const record::Column& b);
+// The same for the EVENT TIME, which may gain or lose DEFAULT now(), because that changes no stored event.
+bool reads_time_alike(const record::Column& a, record::Column b);
 // masks.cc. ('$.path' AS HASH, ...)
 Result<std::vector<record::Mask>> parse_masks(Cursor& cursor);
 // Reads an ADD MASK or a DROP MASK into `alter`. False: neither is at the cursor.
