@@ -112,6 +112,25 @@ SELECT recent FROM recent ORDER BY day;
 --> 11
 SELECT count(*) OVER (ORDER BY date_trunc('day', ts) RANGE 20 PRECEDING) FROM s;
 --> error: INTERVAL '20 days'
+SELECT count(*) OVER (ORDER BY ts RANGE BETWEEN 60 * 60 PRECEDING AND CURRENT ROW) FROM s;
+--> error: has no unit
+SELECT count(*) OVER (ORDER BY t RANGE 3600 PRECEDING) FROM (SELECT date_trunc('hour', ts) AS t FROM s);
+--> error: RANGE 3600ms PRECEDING
+SELECT count(*) OVER (ORDER BY ts::time RANGE 5 PRECEDING) FROM s;
+--> error: has no unit
+CREATE MATERIALIZED VIEW unitless AS
+  SELECT t, count(*) OVER (ORDER BY t RANGE 20 PRECEDING) AS n FROM (SELECT date_trunc('day', ts) AS t FROM s GROUP BY 1);
+--> error: has no unit
+SELECT count(*) OVER (ORDER BY strftime('%Y-%m-%d', ts) RANGE 20 PRECEDING) FROM s;
+--> error: between texts
+SELECT n, sum(n) OVER (w RANGE 10 PRECEDING) AS near, sum(n) OVER (w RANGE 400 PRECEDING) AS far,
+  count(*) OVER (ORDER BY n * 1s + now() RANGE 1000ms PRECEDING) AS stated FROM s WINDOW w AS (ORDER BY day) ORDER BY n;
+--> n | near | far | stated
+--> 3 | 3    | 3   | 1
+--> 4 | 7    | 7   | 2
+--> 7 | 7    | 14  | 1
+SELECT CASE n WHEN NULL THEN 'none' ELSE 'some' END FROM s;
+--> error: CASE WHEN x IS NULL
 SELECT avg(ts) AS middle FROM s;
 --> middle
 --> 2026-03-01 10:40

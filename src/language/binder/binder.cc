@@ -144,6 +144,7 @@ bool reads_only_other_times(const Node& value) {
 // The key of a window, and the distances of RANGE frames that wait for its type.
 struct RangeKey {
     Node* key = nullptr;
+    TypeSet type = {};  // before a frame has converted the key
     Nodes distances = {};
 };
 
@@ -610,7 +611,7 @@ class Binder {
         if (!converts_) return;
         typed_.begin_step();
         convert_condition(typed_, node);
-        add_bucket_bounds(typed_, node);
+        add_index_bounds(typed_, node);
     }
 
     static void sort_holes(Node& owner) {
@@ -764,6 +765,7 @@ class Binder {
         RangeKey& range = range_keys_[&ordering_window(over, scope.select)];
         for (const syntax::Sort& sort : over.order_by) {
             range.key = &expression(*sort.value, scope, owner);
+            range.type = range.key->type;
             convert_sort_key(typed_, *range.key);
         }
         for (const syntax::Window::Bound& bound : over.bounds) {
@@ -777,11 +779,16 @@ class Binder {
                 TypedTree::replace(distance, *typed_.verbatim(*digits, distance));
         }
         if (range.key != nullptr && !range.distances.empty())
-            measure_range(*range.key, std::exchange(range.distances, {}));
+            measure_range(*range.key, range.type, std::exchange(range.distances, {}));
     }
 
     // SQLite wants numbers as distances, and numbers to sort by.
-    void measure_range(Node& key, const Nodes& distances) {
+    void measure_range(Node& key, TypeSet written, const Nodes& distances) {
+        const bool is_time = written.is(of::stamp | of::instant | of::microseconds | of::clock);
+        if (written.is_text())
+            typed_.warn(WarningCode::mixed_types,
+                        "RANGE cannot measure a distance between texts; CAST the key of ORDER BY to a number, a DATE "
+                        "or a TIMESTAMP");
         microseconds_to_timestamp(typed_, key);
         time_of_day_to_interval(typed_, key);
         if (key.type.has(of::decimal)) {
@@ -791,19 +798,19 @@ class Binder {
                 "CAST(x * 100 AS INTEGER)");
             decimal_to_real(typed_, key);
         }
-        const Measure measure = key.type.measure();
+        const Measure measure = written.is(of::date) ? Measure::date : key.type.measure();
         for (Node* distance : distances) {
             if (measure == Measure::date && distance->type.measure() <= Measure::number &&
                 typed_.corrects("a number in the RANGE of a date does not count days")) {
                 typed_.apply(*distance, "86400000 * $1", of::interval);
                 if (key.type.measure() == Measure::date) typed_.apply(key, "weir_timestamp($1)", of::timestamp);
             }
-            if (measure == Measure::time && distance->kind == Kind::number && !bucket_of(key).size.empty() &&
-                constant_of(*distance).value_or(0) > 0 && constant_of(*distance).value_or(0) < 1000)
+            if (is_time && distance->type.measure() == Measure::number && constant_of(*distance) != 0) {
+                const std::string count = distance->kind == Kind::number ? distance->text : "20";
                 typed_.warn(WarningCode::assumed_unit,
-                            concat("a number in the RANGE of a TIMESTAMP is milliseconds; write its unit, as in RANGE "
-                                   "INTERVAL '",
-                                   distance->text, " days' PRECEDING"));
+                            concat("a number in the RANGE of a time has no unit; write one, as in RANGE INTERVAL '",
+                                   count, " days' PRECEDING or RANGE ", count, "ms PRECEDING. ROWS counts rows"));
+            }
             if (measure < Measure::duration || !distance->calls({"weir_interval"}) || distance->args.empty()) continue;
             TypedTree::replace(*distance, *typed_.detach(*distance->args[0]));
             if (key.type.measure() == Measure::date) typed_.apply(key, "weir_timestamp($1)", of::timestamp);

@@ -55,6 +55,24 @@ bool needs_condition(const syntax::Table* table) {
            table->keeps == syntax::Keeps::pairs;
 }
 
+// Says which tables of a FROM clause are connected, by their places.
+class ConnectedTables {
+  public:
+    explicit ConnectedTables(std::size_t count) : first_(count) { std::iota(first_.begin(), first_.end(), 0); }
+
+    std::size_t first_of(std::size_t table) const { return first_[table]; }  // the first that it is connected with
+    void connect(const std::set<std::size_t>& tables) {
+        for (const std::size_t other : tables) {
+            const std::size_t a = first_[*tables.begin()], b = first_[other];
+            const std::size_t kept = std::min(a, b), merged = std::max(a, b);
+            std::ranges::replace(first_, merged, kept);
+        }
+    }
+
+  private:
+    std::vector<std::size_t> first_;
+};
+
 class NameJudge {
   public:
     using Expr = syntax::Expr;
@@ -79,7 +97,8 @@ class NameJudge {
         }
     }
 
-    DoubtfulNames run(const FindShape& find, bool is_deletion = false) {
+    // `change` is null unless the constructor got its SELECT.
+    DoubtfulNames run(const FindShape& find, const syntax::Change* change = nullptr) {
         for (const Select& select : tree_.selects)
             read_conditions(select);
         if (change_ != nullptr) read_conditions(*change_);
@@ -87,14 +106,15 @@ class NameJudge {
             if (expr.query != nullptr && expr.kind != Kind::exists) check_results(expr);
         for (const Expr& expr : tree_.exprs)
             check_operands(expr);
-        if (change_ != nullptr && !change_->from.empty()) check_target(is_deletion);
+        if (change != nullptr) check_target(change->verb == syntax::Change::Verb::deletion);
         for (const NameUse& use : uses_)
             for (const NameUse::Rival& rival : use.rivals)
                 if (hides(use, rival) && !faulty_.contains(&use))
                     add(WarningCode::hidden_member, use, &rival,
                         concat(use.name, " is ambiguous: it names ", meaning_of(use), ", and events of ",
                                rival.relation, " have a member of that name", risk_of(use)));
-        if (change_ != nullptr) check_joins(*change_, find);
+        if (change != nullptr) check_joins(*change_, find);
+        if (change != nullptr) check_target_is_connected(*change, find);
         for (const Select& select : tree_.selects)
             check_joins(select, find);
         return std::move(found_);
@@ -234,21 +254,15 @@ class NameJudge {
         const std::vector<const syntax::Table*> tables = syntax::tables_of(select.from);
         // A value that is compared with itself has a better message.
         if (!faulty_.empty() || std::ranges::none_of(tables, needs_condition)) return;
-        std::vector<std::size_t> first(tables.size());  // the first table that each is connected with
-        std::iota(first.begin(), first.end(), 0);
-        const auto connect = [&first](std::size_t a, std::size_t b) {
-            const std::size_t kept = std::min(first[a], first[b]), merged = std::max(first[a], first[b]);
-            std::ranges::replace(first, merged, kept);
-        };
+        ConnectedTables connected(tables.size());
         for (std::size_t t = 1; t < tables.size(); ++t)
             if (tables[t]->is_natural || !tables[t]->using_columns.empty() || !tables[t]->args.empty())
                 for (std::size_t earlier = 0; earlier < t; ++earlier)
-                    connect(earlier, t);
+                    connected.connect({earlier, t});
         for (const Expr* term : condition_terms(select)) {
             const std::set<std::size_t> read = tables_read(*term, select);
             if (read.contains(SIZE_MAX)) return;
-            for (const std::size_t t : read)
-                connect(*read.begin(), t);
+            connected.connect(read);
         }
         const auto is_stored = [&](const syntax::Table* table) {
             const auto defines_it = [table](const syntax::Query& query) {
@@ -259,8 +273,8 @@ class NameJudge {
         };
         for (std::size_t t = 1; t < tables.size(); ++t) {
             const syntax::Table& table = *tables[t];
-            if (!needs_condition(&table) || first[t] < t || means_all_pairs(table, t, select) || !is_stored(&table) ||
-                std::ranges::none_of(std::span(tables).first(t), is_stored))
+            if (!needs_condition(&table) || connected.first_of(t) < t || means_all_pairs(table, t, select) ||
+                !is_stored(&table) || std::ranges::none_of(std::span(tables).first(t), is_stored))
                 continue;
             found_.push_back({Warning(WarningCode::misleading_syntax,
                                       concat("no condition connects ", table.qualifier(),
@@ -268,6 +282,71 @@ class NameJudge {
                                              "theirs; write ON a.x = b.x, or CROSS JOIN if that is meant"))});
             return;
         }
+    }
+
+    // Finds a table in FROM or USING that no condition connects with the target, so that its rows choose none of the
+    // target's. That is meant if the change takes values from its only row, or if the target's key chooses one row.
+    void check_target_is_connected(const syntax::Change& change, const FindShape& find) {
+        const std::vector<const syntax::Table*> tables = syntax::tables_of(change_->from);
+        const std::size_t target = tables.size() - 1;
+        if (!faulty_.empty() || target == 0) return;
+        ConnectedTables connected(tables.size());
+        std::vector<std::set<std::size_t>> links;
+        for (std::size_t t = 1; t < target; ++t) {
+            if (tables[t]->join != syntax::Join::comma) links.push_back({t - 1, t});  // check_joins() judges it
+            for (const Expr* argument : tables[t]->args)
+                links.emplace_back(tables_read(*argument, *change_)).insert(t);
+        }
+        std::map<std::uint32_t, std::set<std::size_t>> equal_to_parameter;
+        std::vector<std::string> fixed;  // the target's columns that equal a constant
+        for (const Expr* term : condition_terms(*change_)) {
+            links.push_back(tables_read(*term, *change_));
+            for (std::size_t side = 0; term->is(syntax::Op::equal) && side < 2; ++side) {
+                const Expr &name = term->args[side]->bare(), &value = term->args[1 - side]->bare();
+                if (name.kind != Kind::column || links.back().size() != 1 || !tables_read(value, *change_).empty())
+                    continue;
+                if (is_parameter(value)) equal_to_parameter[value.number].insert(*links.back().begin());
+                if (links.back().contains(target)) fixed.push_back(name.path.back().text);
+            }
+        }
+        for (const auto& sharing : equal_to_parameter)
+            links.push_back(sharing.second);
+        for (const std::set<std::size_t>& link : links) {
+            if (link.contains(SIZE_MAX)) return;
+            connected.connect(link);
+        }
+        const TableShape* shape = find(change.target.name);
+        const auto is_fixed = [&fixed](const std::string& column) { return find_named(fixed, column) != nullptr; };
+        const bool has_one_row = shape != nullptr && !shape->key.empty() && std::ranges::all_of(shape->key, is_fixed);
+        std::set<std::size_t> giving;  // by the first table of each group
+        for (std::size_t t = 0; t < target; ++t)
+            if (gives_values(change, *tables[t], t)) giving.insert(connected.first_of(t));
+        for (std::size_t t = 0; t < target; ++t) {
+            const bool gives = giving.contains(t);
+            if (connected.first_of(t) != t || t == connected.first_of(target) || (has_one_row && !gives)) continue;
+            const std::string own = quoted_if_needed(change.target.qualifier());
+            const std::string other = tables[t]->qualifier().empty() ? "s" : quoted_if_needed(tables[t]->qualifier());
+            const std::string text =
+                concat("no condition connects ", tables[t]->qualifier().empty() ? "a subquery" : other, " with ", own,
+                       gives ? ", so any of its rows could give the values" : ", so any of its rows matches every row",
+                       "; add one to WHERE, such as ", own, ".x = ", other, ".y. ",
+                       gives ? "If all rows are to get the same values, choose one row of it"
+                             : "To test only whether it has such a row, write EXISTS (SELECT ...) instead");
+            found_.push_back(
+                {.warning = Warning(WarningCode::misleading_syntax, text), .needs_several_matches = gives});
+        }
+    }
+
+    // Whether SET or RETURNING reads the table.
+    bool gives_values(const syntax::Change& change, const syntax::Table& table, std::size_t place) const {
+        const auto is_of_table = [&table](const Expr& part) {
+            return part.path.size() > 1 && same_word(part.path[0].text, table.qualifier());
+        };
+        const auto sets = [&](const syntax::Item& item) { return tables_read(*item.value, *change_).contains(place); };
+        const auto returns = [&](const syntax::Item& item) {
+            return item.value != nullptr && contains(*item.value, is_of_table);
+        };
+        return std::ranges::any_of(change_->items, sets) || std::ranges::any_of(change.returning, returns);
     }
 
     bool means_all_pairs(const syntax::Table& table, std::size_t place, const Select& select) const {
@@ -535,7 +614,7 @@ DoubtfulNames doubtful_names(const syntax::Tree& tree, const syntax::Change& cha
     const auto judge = [&](const syntax::Select& select, const syntax::Select* of_target) {
         const syntax::Query query{.span = all, .selects = {&select}};
         DoubtfulNames more = NameJudge(tree, binder::name_uses(tree, query, find, false), of_target)
-                                 .run(find, change.verb == Verb::deletion);
+                                 .run(find, of_target != nullptr ? &change : nullptr);
         std::ranges::move(more, std::back_inserter(found));
     };
     syntax::Select values{.span = all, .group_end = all.last};
@@ -549,7 +628,7 @@ DoubtfulNames doubtful_names(const syntax::Tree& tree, const syntax::Change& cha
     for (const syntax::Assignment& assignment : change.assignments)
         if (assignment.value != nullptr)
             matches.items.push_back({.value = assignment.value, .span = assignment.value->span});
-    if (matches.where != nullptr || !matches.items.empty()) judge(matches, &matches);
+    if (matches.where != nullptr || !matches.items.empty() || !change.from.empty()) judge(matches, &matches);
     return found;
 }
 

@@ -20,11 +20,12 @@ namespace weir::sql {
 // - outer_result: it makes the result of an IN subquery read only outer columns. In an UPDATE or DELETE, also:
 // - outer_name: a subquery selects it as its one value, and it is an outer column.
 // - unbound_condition: it hides a member, and its condition then says nothing about that stream's events.
-// - misleading_syntax: no condition connects a JOIN with the tables before it.
+// - misleading_syntax: no condition connects a JOIN with the tables before it, or a table with a change's target.
 struct DoubtfulName {
     Warning warning;
     // If these are set, the doubt only holds if an event of that relation has that member in its `payload`.
     std::string relation = {}, member = {};
+    bool needs_several_matches = false;  // it only holds if a row of the change's target has several matches
 };
 using DoubtfulNames = std::vector<DoubtfulName>;
 

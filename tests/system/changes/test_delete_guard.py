@@ -146,9 +146,12 @@ def test_delete_guard_refuses_a_join_that_reads_nothing_of_its_stream() -> None:
         assert left(server) == [[1, 2, 3]] * 2
         session.execute("DELETE FROM u USING bl WHERE CAST(payload ->> 'id' AS INTEGER) = uid AND bl.id = 1")
         assert "does not tie u" in refusal(server, "DELETE FROM u AS x USING plain WHERE x.user = 'cy' AND id = 1", 400)
-        server.sql("DELETE FROM u AS x USING plain WHERE x.user = 'cy' AND plain.id = 1")
-        assert left(server) == [[1, 2, 3], [1]]
-        # No member is hidden here, so the statements mean what they say.
-        server.sql("DELETE FROM u USING bl WHERE uid = 2")
-        session.execute("DELETE FROM d USING bl WHERE bl.id = 1")
-        assert left(server) == [[], []]
+        # No member is hidden here.
+        for rest in "u USING bl WHERE uid = 2", "d USING bl WHERE bl.id = 1", "d USING bl WHERE d.id > 1 AND uid = 2":
+            for said in refusal(server, "DELETE FROM " + rest, 400), failure(session, "DELETE FROM " + rest):
+                assert "no condition connects bl" in said, (rest, said)
+        assert "no condition connects d" in failure(session, "UPDATE bl SET uid = d.id FROM d")
+        session.execute("UPDATE bl SET uid = d.id FROM d WHERE d.id = 3")
+        server.sql("DELETE FROM u AS x WHERE x.user = 'cy' AND EXISTS (SELECT 1 FROM plain WHERE plain.id = 1)")
+        session.execute("DELETE FROM d USING bl WHERE d.id = %(id)s AND bl.uid = %(id)s", {"id": 3})
+        assert left(server) == [[1, 2], [1]]

@@ -44,7 +44,7 @@ def test_parameters_delete_the_rows_that_version_0_7_deleted():
         for number, (condition, value, left) in enumerate((
                 ("c <> ?", "007", [0, 1]), ("c = ?", "030", [0, 1, 2, 3]),
                 ("c = ? AND id IN (0, 3, 4)", True, [0, 1, 2, 4]),
-                ("id + 0 <> ? AND id < 2", "new", [2, 3, 4]), ("id + 0 NOT IN (?, 1)", "new", [1]),
+                ("id + 0 IN (?, 1)", "new", [0, 2, 3, 4]),
                 ("now() - ? * 1ms > now() - 1d", "31536000000", [0, 1, 2, 3, 4]))):
             server.post(f"s{number}", "\n".join(json.dumps({"id": id, "c": c}) for id, c in enumerate(members)))
             status, doubts = answer(server, f"DELETE FROM s{number} WHERE {condition}", value)
@@ -67,6 +67,12 @@ def test_parameters_can_switch_a_comparison_with_a_word_off():
                 ("iif(?1 = 'all', true, n < ?1)", ["all"], fine, []),
                 ("lower(?1) = 'all' OR n < ?1", ["ALL"], doubtful, []),
                 ("?1 = 'all' OR n < ?1", ["2"], fine, [2]),
+                ("?1 = 'all' OR n <> ?1", ["all"], fine, []),
+                ("n <> ?", ["undefined"], refused, [1, 2]),
+                ("price <> ?", [""], refused, [1, 2]),
+                ("n NOT IN (?, 1)", ["new"], refused, [1, 2]),
+                ("n IS DISTINCT FROM ?", ["null"], refused, [1, 2]),
+                ("id NOT IN (SELECT id FROM t WHERE n = ?)", ["x"], refused, [1, 2]),
                 ("?1 = 'all' OR n < ?1", ["1,000"], refused, [1, 2]),
                 ("?1 IS NULL OR ?1 NOT IN ('1,000') OR n < ?1", ["1,000"], refused, [1, 2]),
                 ("?1 = 'all' AND n < ?1", ["all"], refused, [1, 2]),

@@ -157,8 +157,14 @@ class Comparisons {
 
     void subject(const Node& node) {
         Nodes operands = {node.args[0]};
-        for (std::size_t i = 1; i + 1 < node.args.size(); i += 2)
+        for (std::size_t i = 1; i + 1 < node.args.size(); i += 2) {
             operands.push_back(node.args[i]);
+            if (node.written != nullptr && node.written->has_subject && node.written->args.size() == node.args.size() &&
+                is_null_beside_column(*node.written->args[i], *node.written->args[0]))
+                typed_.warn_of_value(node, WarningCode::misleading_syntax,
+                                     "CASE x WHEN NULL never matches, because a comparison with NULL is never true; "
+                                     "write CASE WHEN x IS NULL");
+        }
         compared(operands, Asks::equality);
     }
 
@@ -184,12 +190,16 @@ class Comparisons {
     }
 
     // A parameter may be NULL, and so may both sides if a client has put its values into the text.
+    bool is_null_beside_column(const syntax::Expr& value, const syntax::Expr& other) const {
+        return !typed_.is_early() && value.kind == Kind::null &&
+               contains(other, [](const syntax::Expr& part) { return part.kind == Kind::column; });
+    }
+
     void warn_of_null(const Node& node) {
-        if (typed_.is_early() || node.written == nullptr || node.written->args.size() != 2) return;
+        if (node.written == nullptr || node.written->args.size() != 2) return;
         for (std::size_t side = 0; side < 2; ++side) {
-            const syntax::Expr &value = *node.written->args[side], &other = *node.written->args[1 - side];
-            if (value.kind == Kind::null && binding_of(node) == Binding::equality &&
-                contains(other, [](const syntax::Expr& part) { return part.kind == Kind::column; }))
+            if (binding_of(node) == Binding::equality &&
+                is_null_beside_column(*node.written->args[side], *node.written->args[1 - side]))
                 typed_.warn_of_value(node, WarningCode::misleading_syntax,
                                      concat(typed_.near(node), ": a comparison with NULL is never true; write ",
                                             node.is(Op::equal) ? "IS NULL" : "IS NOT NULL"));
@@ -400,8 +410,35 @@ class Comparisons {
         }
     }
 
+    // Text is read as a number in every form of a comparison with one. By itself, a TEXT column would spell the number
+    // in an equality, and so would miss '007'. Returns false if the older rules apply.
+    bool text_meets_number(const Sides& sides, Asks asks) {
+        Nodes texts = sides.all;
+        std::erase_if(texts, [](const Node* part) { return !part->type.is_text(); });
+        if (texts.empty() || !sides.has_number || sides.has_truth || sides.has_date || !sides.json.empty())
+            return false;
+        // A token's parameter matches only its own spelling (equality.h).
+        if (std::ranges::any_of(sides.all, [](const Node* part) { return part->type.has(of::given); })) return false;
+        const bool converts_already = sides.literals.empty() && texts.size() == sides.texts.size();
+        if (converts_already || !typed_.corrects("a TEXT column that is '007' does not equal the number 7"))
+            return false;
+        // `k IN (7, '8')` does not say whether '08' matches.
+        for (const Node* literal : sides.literals)
+            if (asks == Asks::order || record::number_of_text(literal->text))
+                typed_.warn(WarningCode::mixed_types,
+                            concat("TEXT is compared with both a number and a text, ", typed_.near(*literal),
+                                   "; write all of them in quotes to compare as text, or none to compare as numbers"));
+        if (asks == Asks::order) return false;
+        for (Node* part : sides.all)
+            if (is_beyond_64_bits(part)) rewrite(*part, Kind::string, part->text);  // its text keeps its digits too
+        for (Node* text : texts)
+            convert(*text, "weir_json_order($1)");
+        return true;
+    }
+
     void values(const Nodes& parts, Asks asks, bool is_list) {
         Sides sides = sides_of(parts, asks);
+        if (text_meets_number(sides, asks)) return;
         if (asks == Asks::equality && converts_all()) meet_stored_text(sides, is_list);
         // Ids beyond 64 bits are equal if their digits are.
         if (asks == Asks::equality && !sides.json.empty() && std::ranges::any_of(parts, is_beyond_64_bits)) {
@@ -586,6 +623,28 @@ class Comparisons {
     bool tests_truth_ = false;  // the present node is IS TRUE or IS FALSE
 };
 
+// Adds to `k = 120` the ranges of a TEXT column that hold every spelling of the number, such as '0120', '120.0', '12e1'
+// and '1.2e2', so that its index still serves.
+void add_spelling_bounds(TypedTree& typed, Node& equality) {
+    const std::size_t side = equality.args[0]->kind == Kind::number ? 1 : 0;
+    const Node &read = *equality.args[side], &number = *equality.args[1 - side];
+    if (!read.calls({"weir_json_order"}) || read.args[0]->kind != Kind::column ||
+        read.args[0]->stored_text == nullptr || number.kind != Kind::number || !is_digits(number.text))
+        return;
+    std::string form = "($1 AND ($2 < '1'";
+    const auto add = [&form](std::string_view start, char from, char to) {
+        append_all(form, " OR ($2 >= '", start, from, "' AND $2 < '", start, to, "')");
+    };
+    if (const std::size_t first = number.text.find_first_not_of('0'); first != std::string::npos) {
+        const std::string digits = number.text.substr(first, number.text.find_last_not_of('0') + 1 - first);
+        append_all(form, " OR ($2 >= '", digits, "' AND $2 < '", digits, "1')");
+        add(digits, 'E', 'f');
+        for (std::size_t whole = 1; whole < digits.size(); ++whole)
+            add(digits.substr(0, whole), '.', '/');
+    }
+    TypedTree::replace(equality, *typed.verbatim(form + "))", equality, {typed.detach(equality), read.args[0]}));
+}
+
 }  // namespace
 
 void convert_comparisons(TypedTree& typed, Node& root) {
@@ -594,10 +653,11 @@ void convert_comparisons(TypedTree& typed, Node& root) {
     walk_typed(typed, root, [&](Node& node) { comparisons.step(node); });
 }
 
-void add_bucket_bounds(TypedTree& typed, Node& condition) {
+void add_index_bounds(TypedTree& typed, Node& condition) {
     if (condition.kind == Kind::all_of || condition.kind == Kind::any_of)
         for (Node* part : condition.args)
-            add_bucket_bounds(typed, *part);
+            add_index_bounds(typed, *part);
+    if (condition.is(Op::equal)) add_spelling_bounds(typed, condition);
     if (!is_comparison(condition) || condition.op == Op::not_equal) return;
     const Node& bucket = *condition.args[0];
     Node* value = condition.args[1];

@@ -258,8 +258,17 @@ void TypedTree::warn_of_word(const Node& literal, bool is_equality, std::string 
     // `n <> ''` asks for any value, and a client may send a word that means "no id yet". '1,2,3' is no such word.
     const bool has_numbers = literal.text.find(',') != std::string::npos &&
                              literal.text.find_first_not_of("0123456789, .") == std::string::npos;
-    if (is_equality && (literal.text.empty() || (argument_of(literal) != nullptr && !has_numbers)))
+    const bool is_sent = argument_of(literal) != nullptr;
+    if (is_equality && (literal.text.empty() || (is_sent && !has_numbers))) {
+        const auto negates_it = [&literal](const syntax::Expr& around) {
+            return around.span.first <= literal.token && literal.token < around.span.last &&
+                   (around.is_negated || around.op == Op::not_equal || around.op == Op::logical_not);
+        };
+        if (is_sent && std::ranges::any_of(tree_.exprs, negates_it) &&
+            guard_of(tree_, arguments_, *literal.written) == Guard::none)
+            warn_in_change(WarningCode::not_a_number, text + ", so it excludes no row; send a number");
         return warn_of_value(literal, WarningCode::unequal_to_numbers, std::move(text));
+    }
     warn_of_value(literal, WarningCode::not_a_number,
                   text + (record::parse_time(literal.text)
                               ? "; if the number is seconds since 1970, compare to_timestamp(n)"

@@ -24,8 +24,9 @@ Result<std::string> explained_count(const Run& run, std::string_view verb, std::
 
 // name_doubts.cc
 
-// Returns the doubts of the request's INSERT, UPDATE or DELETE that its queries cannot find. Errors: those of queries.
-Result<Warnings> change_doubts(const Run& run);
+// Returns the doubts of the request's INSERT, UPDATE or DELETE that its queries cannot find.
+// `has_several_matches`: its FROM or USING has matched a row more than once. Errors: those of queries.
+Result<Warnings> change_doubts(const Run& run, bool has_several_matches = false);
 
 // definition_doubts.cc
 

@@ -33,6 +33,7 @@ class NameChecker {
     Result<Warnings> run(SqlUse use, const FindNames& find_names) {
         sql::DoubtfulNames names = find_names([this](std::string_view name) { return shape_of(name); });
         if (use == SqlUse::change) TRY(Status(described_));
+        std::erase_if(names, [](const sql::DoubtfulName& name) { return name.needs_several_matches; });
         const auto is_grave = [use](const sql::DoubtfulName& name) {
             return use != SqlUse::query && name.warning.code == WarningCode::unbound_condition;
         };
@@ -180,13 +181,15 @@ Result<Warnings> name_doubts(const Context& context, const auth::Caller& caller,
     return NameChecker(context, caller, request).run(use, find_names);
 }
 
-Result<Warnings> change_doubts(const Run& run) {
+Result<Warnings> change_doubts(const Run& run, bool has_several_matches) {
     const std::string text = sql::respelled_statement(run.request.text).value_or(run.request.text);
     const std::vector<sql::Token> tokens = TRY(sql::tokenize(text));
     syntax::Tree tree(tokens);
     const syntax::Change change = TRY(syntax::parse_change(tree, syntax::Grammar::weir));
     return name_doubts(run.context, run.caller, run.request, SqlUse::change, [&](const sql::FindShape& find) {
         sql::DoubtfulNames names = sql::doubtful_names(tree, change, find);
+        for (sql::DoubtfulName& name : names)
+            name.needs_several_matches = name.needs_several_matches && !has_several_matches;
         // The condition of an UPDATE or DELETE has a stricter guard (delete_guard.h).
         if (change.query != nullptr)
             std::ranges::move(sql::bare_members(tree, *change.query, find, sql::RunBy::query),

@@ -303,7 +303,7 @@ class TableEditor {
     // The INSERT has checked the names of a merge.
     Status check_meaning() {
         const bool merges = edit_.kind == EditKind::merge;
-        if (!merges) add_all(out_.warnings, TRY(change_doubts(run_)));
+        if (!merges) add_all(out_.warnings, TRY(change_doubts(run_, has_several_matches_)));
         const Status guarded = merges ? Status() : check_names();
         TRY(check_change(run_.context, run_.caller, run_.request, out_.warnings));
         return explain_refusal(run_.request, guarded, out_.warnings);
@@ -357,7 +357,10 @@ class TableEditor {
         const std::string key = packed_key(table_, row);
         if (!is_held && is_held_key(key)) return {};
         if (joins()) {
-            if (!matched_keys_.insert(key).second) return {};
+            if (!matched_keys_.insert(key).second) {
+                has_several_matches_ = true;
+                return {};
+            }
             std::string& inputs = match_inputs_.emplace_back();
             for (const store::Value& value : row.subspan(width_ + values_.size()))
                 pack_value(inputs, value);
@@ -524,6 +527,7 @@ class TableEditor {
     const HeldRows::Index* held_index_ = nullptr;
     bool has_held_rows_ = false;  // that are not deleted
     std::vector<Proposal> proposals_;
+    bool has_several_matches_ = false;       // of one row in a join
     std::set<std::string> matched_keys_;     // these three are for a join
     std::vector<std::string> match_inputs_;  // of RETURNING, for each changed row
     std::vector<query::QueryColumn> match_columns_;
