@@ -35,6 +35,11 @@ const std::string* type_in_view(const record::Stream& view, std::string_view col
     return view.view->types[c] == sql::some_total ? &integer : &view.view->types[c];
 }
 
+// The view has that column.
+bool is_total(const record::Stream& view, std::string_view column) {
+    return view.view->types[static_cast<std::size_t>(view.schema.column(column))] == sql::some_total;
+}
+
 bool same_order(const std::vector<sql::RowSort>& a, const std::vector<sql::RowSort>& b) {
     const auto parts = [](const sql::RowSort& sort) {
         return std::tuple(sort.column, sort.is_descending, sort.has_nulls_first);
@@ -71,7 +76,8 @@ bool same_step(const sql::RowStep& a, const sql::RowStep& b) {
 std::vector<std::pair<std::string, std::string>> notes_of(const FlowPlan& plan, std::string_view kind) {
     std::vector<std::pair<std::string, std::string>> notes;
     for (const sql::Printed& one : plan.printed)
-        if (one.written.starts_with(kind)) notes.emplace_back(one.written.substr(kind.size()), one.type);
+        if (one.written.starts_with(kind))
+            notes.emplace_back(one.written.substr(kind.size()), one.type == sql::some_total ? "INTEGER" : one.type);
     return notes;
 }
 
@@ -155,8 +161,11 @@ class ReaderCheck {
             for (std::size_t c = 0; step.source != nullptr && step.source->id == old_->id && c < step.used.size();
                  ++c) {
                 if (!step.used[c]) continue;
-                std::string change =
-                    TRY(other_type(old_->schema.columns[static_cast<std::size_t>(step.columns[c])].name));
+                const std::string& column = old_->schema.columns[static_cast<std::size_t>(step.columns[c])].name;
+                std::string change = TRY(other_type(column));
+                if (change.empty() && is_total(*old_, column) != is_total(*next_, column))
+                    change =
+                        concat("divides the column ", column, ", and only the quotient of a sum keeps its fraction");
                 if (changed_type.empty()) changed_type = std::move(change);
             }
         }
