@@ -22,13 +22,13 @@ def send(server, numbers, size=0):
 
 
 def expires_until(server, query, rows):
-    """Each ALTER makes the leader look for expired events at once."""
-    spans = itertools.cycle(["1s", "1100ms"])
+    """Each ALTER makes the leader look for expired events at once. Those of `s` expire before those of `unheld`."""
+    extras = itertools.cycle([0, 1])
 
     def look():
-        for name in "s", "unheld":
-            server.sql(f"ALTER STREAM {name} SET RETAIN {next(spans)}")
-        next(spans)
+        extra = next(extras)
+        for name, span in ("s", 1000), ("unheld", 1100):
+            server.sql(f"ALTER STREAM {name} SET RETAIN {span + extra}ms")
         return server.sql(query)
     becomes(look, rows, query)
 
