@@ -39,7 +39,7 @@ class Backend(http.server.BaseHTTPRequestHandler):
         if self.path != "/token" or site not in SITES:
             self.send_error(404)
             return
-        wanted = {"queries": ["top_pages"], "dashboard": "site_visits", "customers": [site],
+        wanted = {"queries": ["top_pages"], "dashboard": "site_visits", "tails": ["visits"], "customers": [site],
                   "origins": [f"http://{host}"], "expires": "1h"}
         request = urllib.request.Request(f"{self.weir}/v1/tokens", json.dumps(wanted).encode(),
                                          {"Authorization": f"Bearer {self.backend_key}"})

@@ -19,6 +19,7 @@ const objectKind = choice(["stream", "table", "view", "plain view", "sink", "sou
 const where = query("where", "An SQL condition that the events must satisfy.");
 const from = query("from", "A cursor, beginning, end, or an RFC 3339 time.", text(), "beginning");
 const moment = "An RFC 3339 time, milliseconds since 1970, or an age such as 15m.";
+const tailToken = query("token", "A customer's token, for a client that cannot send it as a header.");
 const lastEventId = header("Last-Event-ID", "The id of the last message that was received. It replaces from.");
 const ifNoneMatch = header("If-None-Match", "The ETag of the result that the client has.");
 const eventStream: Bodies = { "text/event-stream": text() };
@@ -154,7 +155,7 @@ export const dataPaths: Paths = {
       id: "followStream",
       summary: "Follow events as they arrive",
       role: "reader",
-      parameters: [stream, from, where, lastEventId],
+      parameters: [stream, from, where, lastEventId, tailToken],
       responses: { 200: response("Server-sent events, without an end.", eventStream) },
       fails: [404],
     }),
@@ -338,7 +339,7 @@ export const dataPaths: Paths = {
       id: "followView",
       summary: "Follow a view's rows as they change",
       role: "reader",
-      parameters: [segment("view", "The view's name.", "per_minute"), query("from", "The id of a message, beginning, or end."), lastEventId],
+      parameters: [segment("view", "The view's name.", "per_minute"), query("from", "The id of a message, beginning, or end."), lastEventId, tailToken],
       responses: { 200: response("Server-sent events, without an end.", eventStream) },
       fails: [404],
     }),

@@ -295,6 +295,7 @@ export const schemas: Record<string, Part> = {
   TokenRequest: closed({
     "queries?": list(text(), "The saved queries that it opens.", { maxItems: 32 }),
     "dashboard?": text("The dashboard that it opens."),
+    "tails?": list(text(), "The streams, tables and materialized views that it may follow. They need customers.", { maxItems: 32 }),
     "customers?": list({ anyOf: [text(), integer()] }, "The customers whose rows it reads. Without them, parameters is required.", { minItems: 1, maxItems: 200 }),
     "parameters?": { anyOf: [anyObject("The values that it fixes, by name. A list takes an array."), choice(["none"])], examples: [{ site: 42 }] },
     "origins?": list(text(), "The web origins that may use it."),

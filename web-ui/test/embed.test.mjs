@@ -52,6 +52,15 @@ test("each customer sees the visits of their own site, in a frame and by fetch",
   await shot(page, "embedded");
   assert.deepEqual(faults, []);
 
+  // Visits of both sites are sent until the page's tail has begun.
+  const latest = page.locator("output");
+  await until(async () => {
+    const visits = [shop, blog].map((site) => ({ id: crypto.randomUUID(), url: `${site}/live`, ts: Date.now() }));
+    await fetch(`${server}/v1/streams/visits/events`, { method: "POST", headers, body: JSON.stringify(visits) });
+    return (await latest.textContent()).endsWith("/live");
+  }, "the live visit");
+  assert.equal(await latest.textContent(), `${shop}/live`);
+
   // The shop's token works neither in a frame nor by fetch on the blog.
   const address = await page.locator("iframe").getAttribute("src");
   await page.goto(`${blog}/`);

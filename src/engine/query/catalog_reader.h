@@ -85,6 +85,7 @@ class CatalogReader {
     // Like add_tables(), for the view of a short read, but adds the rows of all customers. The caller must apply the
     // returned filter.
     Result<std::optional<CustomerFilter>> add_unfiltered_view(std::string_view name);
+    Result<std::optional<CustomerFilter>> filter_of_view(std::string_view name);  // only that filter
 
     // Behind add_tables(): a statement that leaves more of the work to scans, whose tables are added too. Nothing:
     // there is none, or SQLite refuses the query. The parameters' texts must outlive the query. A second call

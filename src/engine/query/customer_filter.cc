@@ -4,6 +4,7 @@
 #include "base/number_text.h"
 #include "definitions/customer_access.h"
 #include "query/catalog_reader.h"
+#include "query/row_source.h"
 #include "query/view_db.h"
 #include "record/exact_number.h"
 #include "record/subtypes.h"
@@ -45,6 +46,14 @@ CustomerFilter CustomerFilter::of(std::size_t column, sql::CustomerType type,
     const auto is_same = [&key](const OwnedValue& a, const OwnedValue& b) { return key(a) == key(b); };
     filter.values.erase(std::unique(filter.values.begin(), filter.values.end(), is_same), filter.values.end());
     return filter;
+}
+
+std::optional<CustomerFilter> CustomerFilter::of(std::size_t column, const record::Column& definition,
+                                                 const std::vector<std::string>& customers) {
+    const std::optional<sql::CustomerType> type = sql::customer_type(definition);
+    if (!type) return std::nullopt;
+    return definition.is_exact() ? of(column, sql::CustomerType::text, held_customers(customers))
+                                 : of(column, *type, customers);
 }
 
 bool CustomerFilter::keeps(const store::Value& value) const {
@@ -113,6 +122,13 @@ Status CatalogReader::hide_quoted_values(const std::string& system_table, OwnedR
     return {};
 }
 
+Result<std::optional<CustomerFilter>> CatalogReader::filter_of_view(std::string_view name) {
+    const Table* const table = table_named(name);
+    TRY(Status(status_));
+    if (table == nullptr) return make_error(Errc::forbidden, name, " is outside of this key's streams");
+    return customer_filter(*table);
+}
+
 Result<std::optional<CustomerFilter>> CatalogReader::customer_filter(const Table& table) {
     const std::optional<CustomerFilter> all_rows;
     if (!scope_.has_customers()) return all_rows;
@@ -135,11 +151,7 @@ Result<std::optional<CustomerFilter>> CatalogReader::customer_filter(const Table
         if (table.shape.columns[c].first != access.column) continue;
         const record::Column column = table.object.is_view ? sql::column_of_type({}, table.shape.columns[c].second)
                                                            : table.stream->schema.columns[c];
-        const auto type = sql::customer_type(column);
-        if (!type) continue;
-        return std::optional(column.is_exact()
-                                 ? CustomerFilter::of(c, sql::CustomerType::text, held_customers(scope_.customers()))
-                                 : CustomerFilter::of(c, *type, scope_.customers()));
+        if (std::optional<CustomerFilter> filter = CustomerFilter::of(c, column, scope_.customers())) return filter;
     }
     return closed("it has no column that names the customer");
 }

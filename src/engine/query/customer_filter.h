@@ -10,6 +10,7 @@
 #include "store/value.h"
 
 #include <cstddef>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -19,6 +20,9 @@ struct CustomerFilter {
     // A customer must equal the shown value byte for byte, so "007" finds nothing in an INTEGER. Only a UUID column
     // also takes the other spellings of a UUID.
     static CustomerFilter of(std::size_t column, sql::CustomerType type, const std::vector<std::string>& customers);
+    // For a column of this definition. Returns nullopt if it cannot name a customer.
+    static std::optional<CustomerFilter> of(std::size_t column, const record::Column& definition,
+                                            const std::vector<std::string>& customers);
     bool keeps(const store::Value& value) const;
 
     std::size_t column = 0;

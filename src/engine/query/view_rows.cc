@@ -36,7 +36,7 @@ class ShardViewRows final : public ViewRows {
             ShownValues shown(view.columns);
             const auto each = [&](const Row& row) {
                 values.assign(row.begin() + 1, row.end());
-                return on_row(row[0].text, &shown.of(values));
+                return on_row(row[0].text, is_shown(values) ? &shown.of(values) : nullptr);
             };
             return reader_->query_while(sql, each, begins ? Row() : Row{Value::of_blob(after)});
         });
@@ -98,10 +98,19 @@ class ShardViewRows final : public ViewRows {
             if (now[0][0].integer != view.version &&
                 !std::ranges::equal(view.columns, TRY(shape_in_snapshot(now[0][1].text)).columns, is_same))
                 return make_error(Errc::recovering, "the columns of ", now[0][1].text, " have changed: read it again");
+            filter_.reset();
+            if (view.scope.has_customers()) {
+                QueryRequest request;
+                request.scope = view.scope;
+                TRY(catalog_.begin(request));
+                filter_ = TRY(catalog_.filter_of_view(now[0][1].text));
+            }
             TRY(work());
             return read_applied(*reader_);
         });
     }
+
+    bool is_shown(const Row& values) const { return !filter_ || filter_->keeps(values[filter_->column]); }
 
     // False: the caller wants no more.
     Result<bool> rows_of(const ViewShape& view, std::span<const std::string_view> keys, const OnRow& on_row) {
@@ -118,7 +127,7 @@ class ShardViewRows final : public ViewRows {
         const auto each = [&](const Row& row) {
             missing.erase(row[0].text);
             values.assign(row.begin() + 1, row.end());
-            goes_on = on_row(row[0].text, &shown.of(values));
+            goes_on = on_row(row[0].text, is_shown(values) ? &shown.of(values) : nullptr);
             return goes_on;
         };
         TRY(reader_->query_while(sql, each, parameters));
@@ -129,6 +138,7 @@ class ShardViewRows final : public ViewRows {
 
     std::unique_ptr<store::Reader> reader_;
     CatalogReader catalog_;
+    std::optional<CustomerFilter> filter_;  // of the present read
 };
 
 }  // namespace

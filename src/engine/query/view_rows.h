@@ -25,6 +25,9 @@ struct ViewShape {
     std::vector<QueryColumn> columns;
     std::vector<std::string> numbers = {};  // the columns without a type that can only hold numbers, such as sum(a * b)
     std::int64_t version = 0;               // of its definition
+    // The reader sets this. If it has customers, the rows of others come without values, and a closed view is
+    // `forbidden`.
+    sql::StreamScope scope = {};
 };
 
 // Owner: one thread.

@@ -22,7 +22,8 @@ static_assert(partitions_max * (where_bytes_max + 1000) < limits::sql_bytes_max)
 constexpr std::array<std::string_view, 3> subquery_words{"select", "with", "values"};
 
 // A wrong ')' would end the parentheses around the expression, a ';' the statement.
-Status check_shape(std::string_view where) {
+Status check_shape(const WhereQuery& query) {
+    const std::string_view where = query.where;
     const auto wrong = [](const sql::Token& token, std::string why, Errc code = Errc::invalid_argument) {
         return Error{code, std::move(why), 0, static_cast<std::int64_t>(token.position)};
     };
@@ -39,7 +40,11 @@ Status check_shape(std::string_view where) {
                });
     };
     int open = 0;
+    bool is_behind_in = false;
     for (const sql::Token& token : tokens) {
+        // `x IN name` reads a table, and a token opens only what it follows.
+        if (std::exchange(is_behind_in, token.is_word("in")) && !token.is("(") && query.scope.has_customers())
+            return wrong(token, "with a token, IN takes only a list of values in parentheses", Errc::forbidden);
         if (token.kind == sql::TokenKind::bad) return wrong(token, sql::bad_token_reason(token));
         if (token.kind == sql::TokenKind::parameter && !is_operator(token))
             return wrong(token, "where takes no parameters");
@@ -86,7 +91,7 @@ QueryRequest request_of(const WhereQuery& query, std::string sql, std::int64_t r
 }  // namespace
 
 Status check_where(Pool& pool, const WhereQuery& query) {
-    TRY(check_shape(query.where));
+    TRY(check_shape(query));
     const std::string head = statement_head(query, 0, 0, 0);
     OffsetSink sink;
     const auto ran = pool.run(request_of(query, head + query.where + "\n)", 1), sink);
@@ -101,7 +106,7 @@ Status check_where(Pool& pool, const WhereQuery& query) {
 }
 
 Result<EventPage> read_where(EventReader& reader, Pool& pool, const WhereQuery& query) {
-    TRY(check_shape(query.where));
+    TRY(check_shape(query));
     EventQuery scan = query.events;
     scan.limit = query.scan_max;
     const EventPlan plan = TRY(reader.plan(scan));

@@ -6,9 +6,9 @@ room(http LEVEL 12
           foreign/elastic.cc foreign/influx.cc foreign/otlp.cc foreign/push.cc foreign/request.cc
           passing/guest.cc passing/pass.cc registry/registry_route.cc routes/iceberg_route.cc routes/keys_route.cc routes/login_route.cc
           serving/description.cc serving/embedded_route.cc serving/endpoint.cc serving/rows_route.cc serving/shared_runs.cc serving/tiles.cc serving/token_check.cc serving/tokens_route.cc
-          live/live_text.cc live/web_socket.cc live/stream_feed.cc live/tails.cc live/tails_serve.cc live/view_feed.cc
+          live/live_text.cc live/web_socket.cc live/stream_feed.cc live/tails.cc live/tails_serve.cc live/token_tails.cc live/view_feed.cc
           routes/connections_route.cc routes/search_route.cc
   DECODERS cloud_event.cc ingest_plan.cc json_object.cc live/live_request.cc media_type.cc parser.cc routes.cc sql_request.cc live/ws_frame.cc
-  USES base obs os tls net record schemas parquet dialect syntax binder sql log store definitions query consensus replica shard cluster auth
+  USES base obs os tls net record schemas parquet dialect syntax binder sql log store stream definitions query consensus replica shard cluster auth
        catalog feed intake statement login page
   LIBS beast json)

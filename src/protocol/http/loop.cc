@@ -535,7 +535,9 @@ void Loop::on(RulesChanged&& mail) {
         const bool has_rights = c.caller.login
                                     ? auth::find_login(rules_->logins, *c.caller.login) != nullptr
                                     : is_open || auth::is_still_valid(c.caller.name, before->keys, rules_->keys);
-        if (has_good_origin && has_rights) continue;
+        const bool has_good_token =
+            c.grant == nullptr || token_secret(options_, *before) == token_secret(options_, *rules_);
+        if (has_good_origin && has_rights && has_good_token) continue;
         if (c.state == ConnectionState::upgraded)
             close_socket(c, WsClose::policy, "the API key or origin is no longer allowed");
         else

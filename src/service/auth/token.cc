@@ -1,5 +1,7 @@
 #include "auth/token.h"
 
+#include "base/ascii.h"
+#include "base/check.h"
 #include "base/encodings.h"
 #include "base/wire.h"
 #include "os/hmac.h"
@@ -10,11 +12,17 @@
 namespace weir::auth {
 namespace {
 
-constexpr std::uint8_t grant_version = 1, grant_version_with_customers = 2;
+constexpr std::uint8_t grant_version = 1, grant_version_with_customers = 2, grant_version_with_tails = 3;
 constexpr std::size_t digest_bytes = sizeof(os::Digest), customer_bytes_max = 256;
 
 Error invalid_token() {
     return {Errc::unauthorised, "this token is not valid, or the key that made it is gone; get a new one"};
+}
+
+// The oldest version that has room for it, so that every node of an upgrade takes the tokens that it can.
+std::uint8_t version_of_grant(const Grant& grant) {
+    if (grant.customers.empty()) return grant_version;
+    return grant.tails.empty() ? grant_version_with_customers : grant_version_with_tails;
 }
 
 std::string digest_as_bytes(const os::Digest& digest) {
@@ -46,6 +54,10 @@ const std::string* Grant::fixed_value(std::string_view name) const {
     return found == fixed.end() ? nullptr : &found->value;
 }
 
+bool Grant::follows(std::string_view relation) const {
+    return std::ranges::any_of(tails, [relation](const std::string& one) { return same_text(one, relation); });
+}
+
 std::string Grant::customer() const {
     std::string name = concat("token:", key, ':', requests_per_second);
     for (const Fixed& one : fixed)
@@ -57,9 +69,10 @@ std::string Grant::customer() const {
 }
 
 std::string Grant::encode() const {
+    CHECK(tails.empty() || !customers.empty());
     std::string bytes;
     WireWriter out(bytes);
-    out.u8(customers.empty() ? grant_version : grant_version_with_customers);
+    out.u8(version_of_grant(*this));
     out.bytes(key);
     out.i64(expires_at_ms);
     out.u32(requests_per_second);
@@ -74,30 +87,33 @@ std::string Grant::encode() const {
         out.bytes(one.name);
         out.bytes(one.value);
     }
-    out.u16(static_cast<std::uint16_t>(origins.size()));
-    for (const std::string& origin : origins)
-        out.bytes(origin);
-    if (customers.empty()) return bytes;
-    out.u16(static_cast<std::uint16_t>(customers.size()));
-    for (const std::string& one : customers)
-        out.bytes(one);
+    const auto write_list = [&out](const std::vector<std::string>& list) {
+        out.u16(static_cast<std::uint16_t>(list.size()));
+        for (const std::string& one : list)
+            out.bytes(one);
+    };
+    write_list(origins);
+    if (!customers.empty()) write_list(customers);
+    if (!tails.empty()) write_list(tails);
     return bytes;
 }
 
 Result<Grant> Grant::decode(std::string_view bytes) {
     WireReader in(bytes);
     const std::uint8_t version = in.u8();
-    if (version != grant_version && version != grant_version_with_customers) return invalid_token();
     Grant grant{std::string(in.bytes()), in.i64(), in.u32()};
     for (std::uint16_t left = in.u16(); left > 0 && in.ok(); --left)
         grant.targets.push_back({in.u8() != 0, std::string(in.bytes()), digest_from_bytes(in.take(digest_bytes))});
     for (std::uint16_t left = in.u16(); left > 0 && in.ok(); --left)
         grant.fixed.push_back({std::string(in.bytes()), std::string(in.bytes())});
-    for (std::uint16_t left = in.u16(); left > 0 && in.ok(); --left)
-        grant.origins.emplace_back(in.bytes());
-    for (std::uint16_t left = version == grant_version ? 0 : in.u16(); left > 0 && in.ok(); --left)
-        grant.customers.emplace_back(in.bytes());
-    if (!in.ok() || !in.at_end() || grant.customers.empty() != (version == grant_version)) return invalid_token();
+    const auto read_list = [&in](std::vector<std::string>& list) {
+        for (std::uint16_t left = in.u16(); left > 0 && in.ok(); --left)
+            list.emplace_back(in.bytes());
+    };
+    read_list(grant.origins);
+    if (version >= grant_version_with_customers) read_list(grant.customers);
+    if (version >= grant_version_with_tails) read_list(grant.tails);
+    if (!in.ok() || !in.at_end() || version != version_of_grant(grant)) return invalid_token();
     return grant;
 }
 

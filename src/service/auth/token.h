@@ -41,9 +41,11 @@ struct Grant {
     std::vector<Fixed> fixed = {};  // by name
     std::vector<std::string> origins = {};
     std::vector<std::string> customers = {};  // as in a sql::StreamScope
+    std::vector<std::string> tails = {};      // the relations that it may follow; only with customers
 
     const Target* target(bool is_dashboard, std::string_view name) const;  // null: it does not open that
     const std::string* fixed_value(std::string_view name) const;           // null: the holder may choose it
+    bool follows(std::string_view relation) const;
     // Returns a name that all tokens of one key share if they have the same customers, fixed values and rate. No API
     // key can have such a name.
     std::string customer() const;

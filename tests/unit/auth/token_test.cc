@@ -36,6 +36,18 @@ TEST_CASE("a token is valid only with its secret, its key and before its end") {
     CHECK(sign_token(grant_of_site(std::string(token_bytes_max, 'x')), key, "secret").error().code == Errc::too_large);
 }
 
+TEST_CASE("a grant carries the relations that it follows") {
+    Grant grant = grant_of_site("42");
+    grant.customers = {"7"};
+    const std::string without = grant.encode();
+    grant.tails = {"Visits", "pages"};
+    const Grant read = Grant::decode(grant.encode()).value();
+    CHECK(read.follows("visits"));
+    CHECK(!read.follows("visit"));
+    CHECK(!Grant::decode('\3' + without.substr(1) + std::string(2, '\0')));  // an empty list
+    CHECK(!Grant::decode('\4' + grant.encode().substr(1)));
+}
+
 TEST_CASE("tokens that fix the same values are one customer") {
     Grant later = grant_of_site("42");
     later.expires_at_ms += 1;

@@ -377,9 +377,13 @@ static_assert(std::ranges::count(routes, Permission::undecided, &Route::needs) =
 inline constexpr Route own_description_route{RouteId::openapi, "openapi",       "GET",       "/openapi.json",
                                              Permission::read, Scope::filtered, Place::pool, handle_own_description};
 
+constexpr bool is_tail(RouteId id) {
+    return id == RouteId::tail || id == RouteId::view_tail;
+}
+
 // The routes that a token opens (serving/token_check.cc). On all others it is a wrong key.
 constexpr bool takes_tokens(RouteId id) {
-    return id == RouteId::query_rows || id == RouteId::embedded_dashboard || id == RouteId::openapi;
+    return id == RouteId::query_rows || id == RouteId::embedded_dashboard || id == RouteId::openapi || is_tail(id);
 }
 
 // The routes on which a request can name its customers. A per-customer key gets past their check of the role, and

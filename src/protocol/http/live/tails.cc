@@ -31,6 +31,7 @@ Tails::Tails(const ServerOptions& options, ServerParts parts, Outputs outputs)
       outputs_(std::move(outputs)),
       feed_(parts.disk),
       tails_gauge_(parts.metrics.gauge("weir_tails", "Open tails and subscriptions")),
+      token_tails_gauge_(parts.metrics.gauge("weir_token_tails", "Open tails of customers' tokens")),
       unsent_gauge_(parts.metrics.gauge("weir_tail_unsent_bytes", "Bytes on their way to readers of tails")),
       sent_(parts.metrics.counter("weir_tail_events_total", "Events, rows and points sent to tails")),
       skipped_(parts.metrics.counter("weir_tail_skipped_total", "Events that retention took before a tail read them")),
@@ -59,6 +60,7 @@ Status Tails::open_tail(Client& client) {
     const Parameters parameters = TRY(parse_query(open.query));
     const bool is_view = open.route == RouteId::view_tail;
     for (const auto& [name, value] : parameters) {
+        if (name == "token" && open.grant != nullptr) continue;
         if (name != "from" && (name != "where" || is_view))
             return make_error(Errc::invalid_argument, "unknown parameter ", name, "; this route takes from",
                               is_view ? "" : " and where");
@@ -78,13 +80,12 @@ Status Tails::open_tail(Client& client) {
 Status Tails::begin(Client& client, std::uint64_t client_id, Subscribe&& subscribe) {
     if (stopping_) return stopping();
     if (!parts_.catalog.home().ready()) return parts_.catalog.home().not_ready();
-    if (tails_.size() >= options_.tails_max)
-        return make_error(Errc::overloaded, options_.tails_max, " tails are open, which is as many as there may be");
     if (subscribe.where.size() > query::where_bytes_max)
         return make_error(Errc::too_large, "where has more than ", query::where_bytes_max, " bytes");
-    if (!subscribe.where.empty() && filtered_ >= filtered_max)
-        return make_error(Errc::overloaded, filtered_max,
-                          " tails with `where` are open, which is as many as there may be");
+    // Only a query applies the customer's filter to events.
+    if (client.open.grant != nullptr && subscribe.topic == Topic::stream && subscribe.where.empty())
+        subscribe.where = "true";
+    TRY(check_room(client.open, !subscribe.where.empty()));
     Tail tail;
     tail.id = next_id_++;
     tail.client = client.open.connection;
@@ -93,6 +94,7 @@ Status Tails::begin(Client& client, std::uint64_t client_id, Subscribe&& subscri
     tail.name = subscribe.name;
     tail.credit = subscribe.credit;
     tail.from = subscribe.from;
+    if (client.open.grant != nullptr) TRY(admit_token(tail, definitions_with(parts_.catalog, tail.name)));
     if (tail.topic == Topic::stream) TRY(begin_stream(tail, subscribe));
     if (tail.topic == Topic::view) TRY(begin_view(tail, subscribe));
     if (tail.topic == Topic::metrics) TRY(begin_metrics(tail, subscribe));
@@ -102,6 +104,7 @@ Status Tails::begin(Client& client, std::uint64_t client_id, Subscribe&& subscri
     Tail& kept = tails_.emplace(id, std::move(tail)).first->second;
     client.tails[client_id] = id;
     tails_gauge_.set(static_cast<double>(tails_.size()));
+    if (kept.customer) token_tails_gauge_.set(static_cast<double>(++token_tails_));
     if (kept.topic != Topic::metrics) wait_for_own_writes(kept);
     if (kept.where.empty()) {
         confirm(kept);
@@ -111,6 +114,50 @@ Status Tails::begin(Client& client, std::uint64_t client_id, Subscribe&& subscri
         start_filter(kept, true);
     }
     return {};
+}
+
+Status Tails::check_room(const LiveOpen& open, bool is_filtered) const {
+    const auto check = [&](std::size_t all, std::size_t filtered, std::size_t share, std::string_view whose) -> Status {
+        const std::size_t all_max = (options_.tails_max + share - 1) / share;
+        const bool is_full = all >= all_max;
+        if (!is_full && (!is_filtered || filtered < filtered_max / share)) return {};
+        const char* const kind = is_full ? "" : open.grant != nullptr ? " of streams" : " with `where`";
+        return make_error(Errc::overloaded, is_full ? all_max : filtered_max / share, " tails", kind, " are open",
+                          whose, ", which is as many as there may be");
+    };
+    TRY(check(tails_.size(), filtered_, 1, ""));
+    if (open.grant == nullptr) return {};
+    std::size_t filtered_of_tokens = 0, own = 0, own_filtered = 0;
+    for (const auto& [id, tail] : tails_) {
+        if (!tail.customer) continue;
+        const bool is_own = clients_.at(tail.client.value).open.who == open.who, has_filter = !tail.where.empty();
+        filtered_of_tokens += has_filter;
+        own += is_own;
+        own_filtered += is_own && has_filter;
+    }
+    TRY(check(own, own_filtered, customer_share, " for this customer"));
+    return check(token_tails_, filtered_of_tokens, tokens_share, " for tokens");
+}
+
+// Says which rows are those of the tail's customers.
+Status Tails::admit_token(Tail& tail, std::shared_ptr<const catalog::CatalogSnapshot> all) {
+    const LiveOpen& open = client_of(tail).open;
+    CHECK(open.grant != nullptr);
+    const auto present = catalog::within(std::move(all), open.streams);
+    Result<FollowedRows> rows =
+        FollowedRows::of(*present, tail.topic, present->declared_name(tail.name), open.streams, open.token_secret);
+    if (!rows) return not_followable(tail.name);
+    tail.customer = std::move(rows).value();
+    return {};
+}
+
+void Tails::end_expired_tokens() {
+    const std::int64_t now_ms = parts_.clock.wall_ms();
+    std::vector<TailId> expired;
+    for (const auto& [id, tail] : tails_)
+        if (tail.customer && now_ms >= client_of(tail).open.grant->expires_at_ms) expired.push_back(id);
+    for (const TailId id : expired)
+        end_or_refuse(tails_.at(id), {Errc::unauthorised, "this token has expired; get a new one"});
 }
 
 Status Tails::begin_stream(Tail& tail, const Subscribe& subscribe) {
@@ -150,7 +197,8 @@ Status Tails::begin_view(Tail& tail, const Subscribe& subscribe) {
     const sql::StreamScope& scope = client_of(tail).open.streams;
     TRY(apply::check_customer_rows(*parts_.catalog.snapshot(), scope, view->name));
     if (const catalog::HealthReport::Ptr health = parts_.catalog.health(); view->state.has_no_rows)
-        return Error{Errc::conflict, health->shown_to(scope, health->worst_of(view->name)).message_for(scope)};
+        return Error{Errc::conflict,
+                     message_of(health->shown_to(scope, health->worst_of(view->name)), client_of(tail).open)};
     shard::Handle* port = &parts_.catalog.home();
     for (const auto& stream : snapshot->streams)
         if (stream.value->id == view->stream) port = &parts_.catalog.shard_of(*stream.value);
@@ -158,8 +206,8 @@ Status Tails::begin_view(Tail& tail, const Subscribe& subscribe) {
     if (!shard.rows) shard.rows = TRY(query::ViewRows::open(parts_.disk, port->data_dir()));
     query::ViewShape shape = TRY(shard.rows->shape(view->name));
     // OR REPLACE may have given the name to a view of another stream, which the snapshot does not show yet.
-    if (shape.id != view->id &&
-        (scope.is_limited() || (scope.is_for_no_customer() && apply::has_any_customer_rows(*snapshot->objects))))
+    if (shape.id != view->id && (scope.is_limited() || scope.has_customers() ||
+                                 (scope.is_for_no_customer() && apply::has_any_customer_rows(*snapshot->objects))))
         return make_error(Errc::building, "view ", view->name, " is being replaced");
     tail.name = view->name;
     tail.object = shape.id;
@@ -395,6 +443,7 @@ void Tails::remove(TailId id) {
     if (tail.unwanted) tail.unwanted->store(true);
     if (!tail.where.empty() && !tail.filtering) --filtered_;  // else its step still takes the place: filtered()
     if (tail.topic == Topic::metrics) --metrics_tails_;
+    if (tail.customer) token_tails_gauge_.set(static_cast<double>(--token_tails_));
     if (const auto at = shards_.find(tail.shard.value); at != shards_.end() && tail.topic != Topic::metrics) {
         Shard& shard = at->second;
         shard.early.erase({tail.waits_for, id});
@@ -451,9 +500,13 @@ void Tails::check_catalog() {
                    .in1 != shape.columns.end();
     };
     std::vector<TailId> gone, replaced, denied;
-    for (const auto& [id, tail] : tails_) {
-        if (!apply::check_customer_rows(*seen_catalog_, clients_.at(tail.client.value).open.streams, tail.name) &&
-            tail.topic != Topic::metrics) {
+    for (auto& [id, tail] : tails_) {
+        const std::optional<FollowedRows> customer_before = tail.customer;
+        if (tail.customer && !admit_token(tail, seen_catalog_)) {
+            denied.push_back(id);
+        } else if (!apply::check_customer_rows(*seen_catalog_, clients_.at(tail.client.value).open.streams,
+                                               tail.name) &&
+                   tail.topic != Topic::metrics) {
             denied.push_back(id);
         } else if (tail.topic == Topic::stream) {
             const auto stream = seen_catalog_->stream(tail.name);
@@ -462,12 +515,14 @@ void Tails::check_catalog() {
             const auto view = seen_catalog_->view(tail.name);
             if (!view)
                 gone.push_back(id);
-            else if (view->id != tail.object || is_altered(tail))
+            else if (view->id != tail.object || is_altered(tail) ||
+                     (customer_before && !customer_before->has_same_owners(*tail.customer)))
                 replaced.push_back(id);
         }
     }
     for (const TailId id : denied)
-        if (Tail* tail = find(id)) end_or_refuse(*tail, apply::needs_customer(tail->name));
+        if (Tail* tail = find(id))
+            end_or_refuse(*tail, tail->customer ? not_followable(tail->name) : apply::needs_customer(tail->name));
     for (const TailId id : replaced)
         if (Tail* tail = find(id)) follow_successor(*tail);
     for (const TailId id : gone) {

@@ -15,6 +15,7 @@
 // Owner: the live thread.
 #pragma once
 
+#include "auth/token.h"
 #include "base/clock.h"
 #include "base/ids.h"
 #include "http/detail/call.h"
@@ -22,6 +23,7 @@
 #include "http/live/filter_thread.h"
 #include "http/live/live_request.h"
 #include "http/live/stream_feed.h"
+#include "http/live/token_tails.h"
 #include "http/live/view_feed.h"
 #include "http/live/ws_frame.h"
 #include "http/server.h"
@@ -46,6 +48,8 @@ namespace weir::http {
 
 inline constexpr std::size_t filtered_max = 256;     // tails with `where`, and their last steps; above: overloaded
 inline constexpr std::size_t socket_tails_max = 64;  // of one WebSocket
+// Of the tails, and of those with a filter, tokens get one in 2, and one customer one in 16.
+inline constexpr std::size_t tokens_share = 2, customer_share = 16;
 inline constexpr std::int64_t client_unsent_max = 64 * 1024;
 inline constexpr std::int64_t all_unsent_max = 48 << 20;
 // Of these, to clients with more than large_page_bytes on their way: a few that do not read an event of 10 MB leave
@@ -65,12 +69,14 @@ struct LiveOpen {
     std::string parameter;  // of the path
     std::string query;      // raw, behind '?'
     std::string last_event_id;
-    std::string headers;           // further lines for the answer (CORS)
-    std::string who;               // Loop::who()
-    std::string key, peer;         // for sys.audit
-    sql::StreamScope streams;      // of the caller's key
-    bool is_event_source = false;  // or says what one does: Accept names text/event-stream
-    bool head_only = false;        // HEAD: what GET would be told, and no tail
+    std::string headers;                       // further lines for the answer (CORS)
+    std::string who;                           // Loop::who()
+    std::string key, peer;                     // for sys.audit
+    sql::StreamScope streams;                  // of the caller's key
+    std::shared_ptr<const auth::Grant> grant;  // of its token; null: it has none
+    std::string token_secret;                  // with a grant
+    bool is_event_source = false;              // or says what one does: Accept names text/event-stream
+    bool head_only = false;                    // HEAD: what GET would be told, and no tail
     bool keep_alive = true;
     bool http10 = false;
     std::shared_ptr<Flow> flow;
@@ -122,6 +128,7 @@ class Tails {
         TailFrom from;             // as it was asked for
         // What it was last told: the health, and a hash of the cause.
         std::pair<catalog::Health, std::size_t> said_health = {catalog::Health::current, 0};
+        std::optional<FollowedRows> customer;  // with a token
         // A stream's.
         query::Cursor cursor;
         log::JournalPlace at;                 // of cursor, where known
@@ -172,6 +179,9 @@ class Tails {
     // Coming and going
     Status open_tail(Client& client);
     Status begin(Client& client, std::uint64_t client_id, Subscribe&& subscribe);
+    Status check_room(const LiveOpen& open, bool is_filtered) const;
+    Status admit_token(Tail& tail, std::shared_ptr<const catalog::CatalogSnapshot> all);
+    void end_expired_tokens();
     Status begin_stream(Tail& tail, const Subscribe& subscribe);
     Status begin_view(Tail& tail, const Subscribe& subscribe);
     Status begin_metrics(Tail& tail, const Subscribe& subscribe);
@@ -215,6 +225,7 @@ class Tails {
 
     // Saying
     void say_health(Tail& tail, const catalog::HealthReport& report);  // if it has changed
+    static std::string message_of(const catalog::Fault& fault, const LiveOpen& open);
     void say(Tail& tail, std::string_view event, std::string_view members);
     void send(Client& client, std::string&& payload, std::string_view before = {}, std::string_view behind = {});
     void post(Client& client, std::string&& bytes, bool last, int status = 200);
@@ -244,13 +255,13 @@ class Tails {
     std::int64_t large_unsent_ = 0;  // of that: see large_unsent_max
     std::size_t unheard_bytes_ = 0;
     std::size_t filtered_ = 0;
-    std::size_t metrics_tails_ = 0;
+    std::size_t metrics_tails_ = 0, token_tails_ = 0;
     std::int64_t next_tick_us_ = 0;
     std::int64_t next_complaint_us_ = 0;  // to the loop, of who leaves no room
     std::int64_t now_us_ = 0;             // at the beginning of step()
     std::shared_ptr<const catalog::CatalogSnapshot> seen_catalog_;
     bool stopping_ = false;
-    obs::Gauge tails_gauge_, unsent_gauge_;
+    obs::Gauge tails_gauge_, token_tails_gauge_, unsent_gauge_;
     obs::Counter sent_, skipped_, left_out_, resyncs_;
 };
 

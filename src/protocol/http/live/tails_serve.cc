@@ -216,6 +216,7 @@ std::int64_t Tails::until_due(std::int64_t now_us) const {
 
 void Tails::tick(std::int64_t now_us) {
     check_catalog();
+    end_expired_tokens();
     feed_.age();
     send_points();
     if (!tails_.empty()) {
@@ -322,9 +323,9 @@ void Tails::serve_page(Tail& tail, const EncodedPage& page) {
     const bool whole = count == there;
     if (at_begin && page.skipped.any() && !is_at_beginning(tail)) {
         skipped_.add(static_cast<double>(page.skipped.events));
-        const std::string members =
-            concat("\"events\":", page.skipped.uncounted ? "null" : std::to_string(page.skipped.events),
-                   R"(,"reason":"retention","from":")", tail.cursor.text(), '"');
+        const std::string members = concat(
+            "\"events\":", page.skipped.uncounted || tail.customer ? "null" : std::to_string(page.skipped.events),
+            R"(,"reason":"retention","from":")", tail.cursor.text(), '"');
         say(tail, "skipped", client.is_socket ? ',' + members : '{' + members + '}');
     }
     tail.cursor = whole ? page.next : (first + count)->cursor;
@@ -409,6 +410,7 @@ void Tails::filtered(FilterDone&& done) {
     const char* why = fails ? "where fails over" : "where takes too much for";
     if (less_may_do && !done.held && tail->scan_max == 1)
         return end(*tail, make_error(error.code, why, " the event at the cursor: ", error.detail));
+    if (tail->customer && error.code == Errc::forbidden) return end(*tail, not_followable(tail->name));
     if (!less_may_do && !lost_file) return end(*tail, error);
     if (less_may_do && !done.held) tail->scan_max = std::max(tail->scan_max / 8, 1u);
     enqueue(*tail);
@@ -443,7 +445,8 @@ void Tails::serve_view(Tail& tail) {
         // Of a view that has gone a moment ago the catalog tells whether another took its place. It also tells
         // of a table's new columns.
         if (error.code == Errc::not_found || error.code == Errc::recovering) return;
-        if (Tail* still = find(id)) end(*still, error);
+        if (Tail* still = find(id))
+            end(*still, still->customer && error.code == Errc::forbidden ? not_followable(still->name) : error);
     };
     if (!shard.rows) {
         auto opened = query::ViewRows::open(parts_.disk, shard.port->data_dir());
@@ -453,6 +456,7 @@ void Tails::serve_view(Tail& tail) {
     BatchRoom room;
     room.rows = std::min(view_batch_rows, static_cast<std::size_t>(tail.credit));
     room.large_bytes = large_unsent_ < large_unsent_max ? view_row_sent_max : 0;
+    room.customer = tail.customer ? &*tail.customer : nullptr;
     tail.waits_large = false;
     if (tail.phase == Phase::snapshot) {
         auto page = feed.page(*shard.rows, tail.begins, tail.after, room);
@@ -556,16 +560,20 @@ void Tails::say_health(Tail& tail, const catalog::HealthReport& report) {
     const Client& client = client_of(tail);
     const catalog::Fault fault = report.shown_to(client.open.streams, report.worst_of(tail.name));
     const bool is_current = fault.health == catalog::Health::current;
-    const bool has_cause = !is_current && !client.open.streams.is_limited();
+    const bool has_cause = !is_current && !client.open.streams.is_limited() && !tail.customer;
     const std::pair now(fault.health, has_cause ? std::hash<std::string>()(fault.why) : 0);
     if (std::exchange(tail.said_health, now) == now) return;
-    const std::string since = record::format_rfc3339(fault.since_ms), message = fault.message_for(client.open.streams);
+    const std::string since = record::format_rfc3339(fault.since_ms), message = message_of(fault, client.open);
     const RawJson null{"null"};
     const std::string object =
         json_object({{"health", std::string_view(enum_name(fault.health))},
                      fault.since_ms != 0 ? JsonMember("since", since) : JsonMember("since", null),
                      is_current ? JsonMember("message", null) : JsonMember("message", message)});
     say(tail, "health", client.is_socket ? ',' + object.substr(1, object.size() - 2) : object);
+}
+
+std::string Tails::message_of(const catalog::Fault& fault, const LiveOpen& open) {
+    return open.grant != nullptr ? fault.anonymous_message() : fault.message_for(open.streams);
 }
 
 // A WebSocket's message {"op":event,"id":..} with further members, or a server-sent event with them as its data.

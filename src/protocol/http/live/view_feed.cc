@@ -57,12 +57,14 @@ bool ViewFeed::place_of(LogIndex index, std::uint64_t& place) const {
 
 // False: the row belongs to another batch, or waits until it may be as large as it is (`held_back`).
 bool ViewFeed::put(EncodedRows& out, std::string_view key, const std::vector<store::Value>* values,
-                   std::size_t large_bytes) const {
+                   const BatchRoom& room) const {
+    const std::string shown_key = room.customer != nullptr ? room.customer->shown_key(key) : "";
+    if (room.customer != nullptr) key = shown_key;
     const std::size_t bytes = view_row_bytes_max(shape_.columns, key, values);
     const bool is_full = out.text.size() >= view_batch_bytes || out.text.size() + bytes > large_page_bytes;
     if (is_full && !out.ends.empty()) return false;
     if (bytes > large_page_bytes) {
-        if (bytes > large_bytes) {
+        if (bytes > room.large_bytes) {
             out.held_back = bytes;
             return false;
         }
@@ -73,14 +75,22 @@ bool ViewFeed::put(EncodedRows& out, std::string_view key, const std::vector<sto
     return true;
 }
 
+query::ViewShape ViewFeed::shape_for(const BatchRoom& room) const {
+    query::ViewShape shape = shape_;
+    if (room.customer != nullptr) shape.scope = room.customer->scope();
+    return shape;
+}
+
 Result<EncodedRows> ViewFeed::page(query::ViewRows& rows, bool begins, const std::string& after,
                                    const BatchRoom& room) const {
     CHECK(room.rows > 0);
     EncodedRows out;
     out.at_end = true;
-    TRY(rows.page(shape_, begins, after, [&](std::string_view key, const std::vector<store::Value>* values) {
+    std::size_t passed = 0;
+    TRY(rows.page(shape_for(room), begins, after, [&](std::string_view key, const std::vector<store::Value>* values) {
         out.at_end = false;
-        if (out.ends.size() >= room.rows || !put(out, key, values, room.large_bytes)) return false;
+        if (out.ends.size() >= room.rows) return false;
+        if (values == nullptr ? ++passed > view_passed_rows_max : !put(out, key, values, room)) return false;
         out.last_key = key;
         if (out.is_large()) return false;  // a look at the next one would cost as much again
         out.at_end = true;
@@ -92,12 +102,13 @@ Result<EncodedRows> ViewFeed::page(query::ViewRows& rows, bool begins, const std
 Result<EncodedRows> ViewFeed::changes(query::ViewRows& rows, std::uint64_t place, const BatchRoom& room) {
     CHECK(holds(place) && place < end());
     CHECK(room.rows > 0);
-    if (kept_ && kept_place_ == place && kept_->ends.size() <= room.rows) return *kept_;
+    const bool is_shared = room.customer == nullptr;
+    if (is_shared && kept_ && kept_place_ == place && kept_->ends.size() <= room.rows) return *kept_;
     EncodedRows out;
     while (!TRY(read_changes(rows, place, room, out)))
         out = {};
     // Those who may have fewer rows are alone with them; the others take more at once.
-    if (room.rows < view_batch_rows || out.is_large() || out.held_back > 0) return out;
+    if (!is_shared || room.rows < view_batch_rows || out.is_large() || out.held_back > 0) return out;
     kept_place_ = place;
     kept_ = out;
     return out;
@@ -114,15 +125,20 @@ Result<bool> ViewFeed::read_changes(query::ViewRows& rows, std::uint64_t place, 
     std::unordered_map<std::string_view, std::size_t> numbers;  // in `keys`
     std::size_t at = place - first_;
     for (; at < ring_.size() && keys.size() < keys_max; ++at) {
+        if (room.customer != nullptr && !room.customer->owns(ring_[at].key)) continue;
         if (!numbers.emplace(ring_[at].key, keys.size()).second) continue;
         keys.push_back(ring_[at].key);
         first_at.push_back(at);
     }
+    if (keys.empty()) {
+        out.next = first_ + at;
+        return true;
+    }
     std::size_t behind_last = 0;
-    TRY(rows.rows(shape_, keys, [&](std::string_view key, const std::vector<store::Value>* values) {
+    TRY(rows.rows(shape_for(room), keys, [&](std::string_view key, const std::vector<store::Value>* values) {
         const std::size_t number = numbers.find(key)->second;
         const bool is_first = number == 0;
-        if (!put(out, key, values, is_first ? room.large_bytes : 0)) {
+        if (!put(out, key, values, {room.rows, is_first ? room.large_bytes : 0, room.customer})) {
             if (!is_first) out.held_back = 0;  // those before it do not wait
             return false;
         }

@@ -8,6 +8,7 @@
 #pragma once
 
 #include "base/result.h"
+#include "http/live/token_tails.h"
 #include "log/changes.h"
 #include "query/view_rows.h"
 
@@ -24,14 +25,16 @@ namespace weir::http {
 inline constexpr std::size_t view_ring_keys_max = 100'000;
 inline constexpr std::size_t view_ring_bytes_max = 8u << 20;
 inline constexpr std::size_t view_batch_rows = 512;
+inline constexpr std::size_t view_passed_rows_max = 4'096;   // of other customers, in one page
 inline constexpr std::size_t view_batch_bytes = 128 * 1024;  // at least one row
 inline constexpr std::size_t large_page_bytes = 256 * 1024;  // a row of more comes alone
 inline constexpr std::size_t frame_bytes = 512;  // what is large has room for that in front of it and behind
 
 // What a batch may take.
 struct BatchRoom {
-    std::size_t rows = view_batch_rows;  // from 1 on
-    std::size_t large_bytes = 0;         // of one large row
+    std::size_t rows = view_batch_rows;      // from 1 on
+    std::size_t large_bytes = 0;             // of one large row
+    const FollowedRows* customer = nullptr;  // null: it takes the rows of all customers
 };
 
 // Rows as JSON, one behind the other in `text`.
@@ -84,7 +87,8 @@ class ViewFeed {
     };
     void trim();
     bool put(EncodedRows& out, std::string_view key, const std::vector<store::Value>* values,
-             std::size_t large_bytes) const;
+             const BatchRoom& room) const;
+    query::ViewShape shape_for(const BatchRoom& room) const;
     Result<bool> read_changes(query::ViewRows& rows, std::uint64_t place, const BatchRoom& room, EncodedRows& out);
 
     query::ViewShape shape_;

@@ -3,6 +3,7 @@
 #include "http/detail/loop.h"
 #include "http/detail/media_type.h"
 #include "http/live/ws_handshake.h"
+#include "http/serving/token_check.h"
 
 #include <utility>
 
@@ -25,6 +26,8 @@ void Loop::start_live(Connection& c) {
     open.key = c.caller.name;
     open.peer = c.caller.peer;
     open.streams = c.caller.streams;
+    open.grant = c.grant;
+    if (c.grant != nullptr) open.token_secret = token_secret(options_, *rules_);
     open.is_event_source = is_accepted(head.accept, "text/event-stream");
     open.head_only = c.head_only;
     open.keep_alive = c.keep_alive;

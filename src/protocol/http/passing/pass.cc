@@ -120,7 +120,7 @@ void Passes::begin_pass(Connection& c, Pass pass, std::string_view head, std::st
     out.bytes(pass.name);
     statement::write_caller(out, c.caller);
     out.bytes(c.cors);
-    out.bytes(c.grant != nullptr ? c.grant->encode() : message);  // a token opens no subscription
+    out.bytes(c.grant != nullptr ? c.grant->encode() : message);  // a token opens no WebSocket
     out.raw(head);
     out.raw(body);
     if (!pass.shard) {

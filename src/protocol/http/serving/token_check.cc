@@ -6,6 +6,7 @@
 #include "base/ascii.h"
 #include "base/text.h"
 #include "http/detail/bearer.h"
+#include "http/detail/browser.h"
 #include "http/detail/loop.h"
 #include "http/detail/sql_request.h"
 #include "http/routes/page_route.h"
@@ -30,15 +31,24 @@ Problem token_problem(const Error& error) {
     return problem;
 }
 
+bool opens_address(const auth::Grant& grant, RouteId route, std::string_view name) {
+    if (is_tail(route)) return grant.follows(name);
+    return route == RouteId::openapi || grant.target(route == RouteId::embedded_dashboard, name) != nullptr;
+}
+
 }  // namespace
 
-std::optional<std::string_view> offered_token(const Route* route, const RequestHead& head) {
+std::optional<std::string> offered_token(const Route* route, const RequestHead& head) {
     constexpr std::string_view scheme = "Bearer ";
-    if (route == nullptr || !takes_tokens(route->id) || head.authorizations != 1 ||
-        !starts_with_text(head.authorization, scheme))
-        return std::nullopt;
-    const std::string_view token = trimmed(head.authorization.substr(scheme.size()));
-    return token.starts_with(auth::token_prefix) ? std::optional(token) : std::nullopt;
+    if (route == nullptr || !takes_tokens(route->id)) return std::nullopt;
+    std::string token;
+    if (head.authorizations == 1 && starts_with_text(head.authorization, scheme)) {
+        token = trimmed(head.authorization.substr(scheme.size()));
+    } else if (head.authorizations == 0 && is_tail(route->id)) {
+        if (const Result<Parameters> url = parse_query(query_of(head.target)))
+            token = parameter(url.value(), "token").value_or("");
+    }
+    return token.starts_with(auth::token_prefix) ? std::optional(std::move(token)) : std::nullopt;
 }
 
 bool preflights_token(const RequestHead& head) {
@@ -49,8 +59,8 @@ bool preflights_token(const RequestHead& head) {
 
 std::string token_preflight_fields(std::string_view origin) {
     return concat(cors_fields(origin),
-                  "Access-Control-Allow-Methods: GET, HEAD\r\nAccess-Control-Allow-Headers: Authorization, "
-                  "If-None-Match\r\nAccess-Control-Max-Age: 7200\r\n");
+                  "Access-Control-Allow-Methods: GET, HEAD\r\nAccess-Control-Allow-Headers: ", fields_allowed(""),
+                  ", If-None-Match\r\nAccess-Control-Max-Age: 7200\r\n");
 }
 
 Result<auth::Grant> Loop::verified(std::string_view token, const auth::Caller& caller, std::string_view route) {
@@ -88,9 +98,7 @@ bool Loop::authenticate_token(Connection& c, std::string_view token) {
         return turn_down({.status = 403, .code = "cross_origin", .detail = "this token is not for this origin"},
                          Refusal::cross_origin);
     }
-    const bool is_dashboard = c.route->id == RouteId::embedded_dashboard;
-    if (c.route->id != RouteId::openapi &&
-        grant.target(is_dashboard, match_route(head.method, head.path()).parameter) == nullptr) {
+    if (!opens_address(grant, c.route->id, match_route(head.method, head.path()).parameter)) {
         auth_.note(auth::Failure::role, c.caller, c.route->pattern, "a token for something else");
         return turn_down(problem_of({Errc::forbidden, "this token does not open this address"}), Refusal::forbidden);
     }

@@ -1,4 +1,5 @@
-// How a token comes over HTTP: `Authorization: Bearer TOKEN`, on the routes of takes_tokens(). Pure functions.
+// How a token comes over HTTP: `Authorization: Bearer TOKEN`, on the routes of takes_tokens(). A tail also takes
+// `?token=TOKEN`, because an EventSource cannot send a header. Pure functions.
 #pragma once
 
 #include "http/access_rules.h"
@@ -13,7 +14,7 @@
 namespace weir::http {
 
 // Returns nothing if the route takes none, or if the request has none. `route` may be null.
-std::optional<std::string_view> offered_token(const Route* route, const RequestHead& head);
+std::optional<std::string> offered_token(const Route* route, const RequestHead& head);
 
 // A preflight has no token, so every origin passes it. The request that follows is checked.
 bool preflights_token(const RequestHead& head);

@@ -3,9 +3,12 @@
 #include "auth/origins.h"
 #include "base/text.h"
 #include "base/utf8.h"
+#include "cluster/shards.h"
 #include "http/detail/json_object.h"
+#include "http/detail/read_wait.h"
 #include "http/detail/result_writer.h"
 #include "http/detail/sql_request.h"
+#include "http/live/token_tails.h"
 #include "http/serving/endpoint.h"
 #include "http/serving/token_check.h"
 #include "login/keyring.h"
@@ -13,6 +16,7 @@
 #include "sql/served_query.h"
 #include "statement/customers.h"
 #include "statement/doubts.h"
+#include "statement/other_shards.h"
 
 #include <algorithm>
 #include <string>
@@ -83,6 +87,8 @@ Status read_token_member(const std::string& name, const Json& value, std::int64_
     } else if (name == "dashboard") {
         if (text.empty()) return bad_input("dashboard must be a name");
         grant.targets.push_back({true, text});
+    } else if (name == "tails") {
+        grant.tails = TRY(strings_of_member(value, name));
     } else if (name == "customers") {
         grant.customers = TRY(customers_of_member(value));
     } else if (name == "origins") {
@@ -100,8 +106,8 @@ Status read_token_member(const std::string& name, const Json& value, std::int64_
         grant.requests_per_second = static_cast<std::uint32_t>(rate);
     } else if (name != "parameters") {
         return bad_input(concat("unknown member ", name.substr(0, 100),
-                                "; a token has queries, dashboard, customers, parameters, origins, expires and "
-                                "requests_per_second"));
+                                "; a token has queries, dashboard, tails, customers, parameters, origins, expires "
+                                "and requests_per_second"));
     }
     return {};
 }
@@ -112,10 +118,12 @@ Result<auth::Grant> asked_grant(const Call& call, std::int64_t now_ms) {
     auth::Grant grant{call.caller.name, now_ms + token_lifetime_ms_usual, token_rate_usual};
     for (const auto& item : json.items())
         TRY(read_token_member(item.key(), item.value(), now_ms, grant));
+    if (!grant.tails.empty() && grant.customers.empty())
+        return bad_input("a token with tails needs customers, because a tail has no parameters to fix");
     if ((grant.customers.empty() && !call.caller.is_per_customer) || json.contains("parameters"))
         grant.fixed = TRY(fixed_parameters(json.value("parameters", Json())));
-    if (grant.targets.empty() || grant.targets.size() > token_targets_max)
-        return bad_input(concat("a token must name a dashboard or 1 to ", token_targets_max, " queries"));
+    if (const std::size_t count = grant.targets.size() + grant.tails.size(); count == 0 || count > token_targets_max)
+        return bad_input(concat("a token must name a dashboard or 1 to ", token_targets_max, " queries and tails"));
     return grant;
 }
 
@@ -162,6 +170,21 @@ Status check_needs_no_customer(const RouteContext& context, const std::vector<st
                       join_with(tables.value(), ", "), ": add \"customers\" to the body");
 }
 
+// Each tail checks this again, and only that check counts for a relation of another shard.
+Status check_token_tail(const RouteContext& context, const Call& call, const auth::Grant& grant,
+                        const std::string& name) {
+    const auto all = definitions_with(context.parts.catalog, name);
+    const cluster::Shards* const shards = context.options.shards;
+    if (!statement::has_name(*all, name) && shards != nullptr && shards->directory()->owner(name) != nullptr) return {};
+    const sql::StreamScope scope = TRY(scope_for(call.caller.streams, grant.customers));
+    const auto present = catalog::within(all, scope);
+    const std::string declared = present->declared_name(name);
+    const Topic topic = present->view(declared) != nullptr ? Topic::view : Topic::stream;
+    TRY(FollowedRows::of(*present, topic, declared, scope, ""));
+    context.statements.auth.activity().note_read(call.caller, "make_token", declared);
+    return {};
+}
+
 // A column without AS is named after its SQL. Programs rely on those names, so we warn instead of hiding them.
 void warn_of_unnamed_columns(const auth::Grant& grant, const auth::Grant::Target& target,
                              const apply::CatalogObject& object, Warnings& warnings) {
@@ -200,6 +223,8 @@ Result<Answer> handle_make_token(const RouteContext& context, const Call& call, 
         return make_error(Errc::forbidden, "key ", key->name,
                           " only makes tokens for customers: add \"customers\" to the body");
     if (context.options.keyring != nullptr) limit_to_key_expiry(grant, *context.options.keyring->now(), *key);
+    for (const std::string& name : grant.tails)
+        TRY(check_token_tail(context, call, grant, name));
     Warnings of_columns;
     std::vector<std::string> texts;
     for (auth::Grant::Target& target : grant.targets) {

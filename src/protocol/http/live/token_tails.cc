@@ -1,0 +1,77 @@
+#include "http/live/token_tails.h"
+
+#include "base/check.h"
+#include "definitions/customer_access.h"
+#include "os/hmac.h"
+#include "stream/row_key.h"
+
+#include <algorithm>
+#include <vector>
+
+namespace weir::http {
+namespace {
+
+constexpr std::size_t shown_key_bytes = 16;
+
+Result<query::CustomerFilter> filter_of_key(const record::Stream& view, const std::string& column,
+                                            const sql::StreamScope& scope) {
+    const int c = view.schema.column(column);
+    const auto part = std::ranges::find(view.primary_key, c);
+    if (c < 0 || part == view.primary_key.end())
+        return make_error(Errc::forbidden, "the key of ", view.name, " lacks ", column,
+                          ", so a deleted row would not tell whose it was. Follow a materialized view that has ",
+                          column, " in its GROUP BY, or a table that has it in its PRIMARY KEY");
+    // A window's start is the key's first part, but is not among its values.
+    const auto place = part - view.primary_key.begin() - (view.view && view.view->has_windows ? 1 : 0);
+    const std::optional<query::CustomerFilter> filter = query::CustomerFilter::of(
+        static_cast<std::size_t>(place), view.schema.columns[static_cast<std::size_t>(c)], scope.customers());
+    if (!filter) return make_error(Errc::forbidden, view.name, " has no column that names the customer");
+    return *filter;
+}
+
+}  // namespace
+
+Result<FollowedRows> FollowedRows::of(const catalog::CatalogSnapshot& present, Topic topic, const std::string& name,
+                                      const sql::StreamScope& scope, std::string_view secret) {
+    CHECK(scope.has_customers());
+    CHECK(topic != Topic::metrics);
+    const apply::ViewPtr view = present.view(name);
+    const record::StreamPtr relation = present.source(name);
+    if (relation == nullptr || (topic == Topic::view && view == nullptr))
+        return make_error(Errc::not_found, "there is no stream, table or materialized view ", name);
+    if (topic == Topic::stream && view != nullptr)
+        return make_error(Errc::forbidden, "the changes of ", name, " are closed to customers. Follow its rows");
+    const std::optional<apply::CustomerAccess> access =
+        apply::CustomerAccess::find(*present.objects, view != nullptr ? view->id : relation->id);
+    if (!access || !access->is_open())
+        return make_error(Errc::forbidden, name, " is closed to customers: ",
+                          access ? access->why : "it, or what it reads, needs the clause PER CUSTOMER (column)");
+    FollowedRows rows;
+    rows.scope_ = scope;
+    if (access->kind == apply::CustomerAccess::Kind::per_customer) rows.column_ = access->column;
+    if (topic == Topic::view && !rows.column_.empty())
+        rows.of_key_ = TRY(filter_of_key(*relation, rows.column_, scope));
+    // Senders choose parts of keys. With the secret itself, they could have a grant signed.
+    const os::Digest derived = os::hmac_sha256(secret, "keys of rows");
+    rows.secret_.assign(derived.begin(), derived.end());
+    return rows;
+}
+
+bool FollowedRows::owns(std::string_view key) const {
+    if (!of_key_) return true;
+    std::vector<store::Value> values;
+    std::vector<std::string> scratch;
+    return stream::row_key_values(key, values, scratch) && of_key_->column < values.size() &&
+           of_key_->keeps(values[of_key_->column]);
+}
+
+std::string FollowedRows::shown_key(std::string_view key) const {
+    const os::Digest digest = os::hmac_sha256(secret_, key);
+    return {digest.begin(), digest.begin() + shown_key_bytes};
+}
+
+Error not_followable(std::string_view name) {
+    return make_error(Errc::forbidden, name, " is not open to this token. Whoever makes a new token for it learns why");
+}
+
+}  // namespace weir::http
