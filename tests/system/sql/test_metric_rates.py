@@ -21,12 +21,13 @@ def write(server, name, labels, samples):
     assert server.request("POST", "/api/v1/write", body, {**PROTOBUF, "Content-Encoding": "snappy"})[0] == 204
 
 
-def export(server, name, kind, temporality, points, is_monotonic=True):
+def export(server, name, kind, temporality, points, is_monotonic=True, scope="shop"):
     """A point is its start, its end and its members."""
     points = [{"startTimeUnixNano": str((START + start) * 10**9), "timeUnixNano": str((START + end) * 10**9), **members}
               for start, end, members in points]
     data = {"dataPoints": points, "aggregationTemporality": temporality, "isMonotonic": is_monotonic}
-    body = {"resourceMetrics": [{"scopeMetrics": [{"metrics": [{"name": name, kind: data}]}]}]}
+    body = {"resourceMetrics": [{"scopeMetrics": [{"scope": {"name": scope},
+                                                   "metrics": [{"name": name, kind: data}]}]}]}
     assert server.request("POST", "/v1/metrics", json.dumps(body), {"Content-Type": "application/json"})[0] == 200
 
 
@@ -174,10 +175,44 @@ def test_metric_rates_of_opentelemetry_points():
     ]
     with Server() as server:
         for number, (kind, temporality, points, call, wanted) in enumerate(cases):
-            export(server, f"m{number}", kind, temporality, points)
+            export(server, f"m{number}", kind, temporality, points, scope=f"s{number}")
             assert by_minute(server, f"m{number}", call, stream="otel_metrics") == wanted, number
-        export(server, "queue", "sum", CUMULATIVE, counted((0, 60, 100), (0, 120, 90)), is_monotonic=False)
+        export(server, "queue", "sum", CUMULATIVE, counted((0, 60, 100), (0, 120, 90)), is_monotonic=False, scope="q")
         assert by_minute(server, "queue", increase, stream="otel_metrics") == [100, -10]
+
+
+def test_a_first_point_counts_from_the_previous_export_of_its_process():
+    def counted(start, *points):
+        return [(start, end, {"asInt": str(value)}) for end, value in points]
+
+    def histogram(end, counts):
+        return -900, end, {"count": sum(counts), "bucketCounts": counts, "explicitBounds": [10, 100]}
+
+    with Server() as server:
+        def minutes(name, call="counter_increase(value)", where=between(0, 600)):
+            return by_minute(server, name, call, where, "otel_metrics")
+
+        for start in (-900, 10):  # one process is older than the range, and one begins in it
+            export(server, f"requests{start}", "sum", CUMULATIVE, counted(start, *((t, t) for t in range(30, 400, 30))))
+            export(server, f"errors{start}", "sum", CUMULATIVE, counted(start, (270, 900), (300, 900), (330, 930)))
+            assert minutes(f"errors{start}") == [900, 30]
+            assert minutes(f"errors{start}", where="true") == [900, 30]
+            assert minutes(f"errors{start}", "counter_rate(value) * 60") == [900, 30]
+            assert minutes(f"errors{start}", where=between(255, 300)) == [450]
+        export(server, "waits", "histogram", CUMULATIVE, [histogram(270, [0, 2, 0])])
+        assert minutes("waits", "histogram_percentile(0.5)") == [55]
+        # Other processes have no earlier export.
+        export(server, "old", "sum", CUMULATIVE, counted(-5000, (270, 900), (300, 930)))
+        assert minutes("old") == [30]
+        export(server, "young", "sum", CUMULATIVE, counted(120, (240, 100)))
+        assert minutes("young") == [50, 50]
+        # This series is not new, although the points near the range lack it.
+        export(server, "back", "sum", CUMULATIVE, counted(-900, (-600, 5000), (270, 5000), (300, 5030)))
+        assert minutes("back") == [30]
+        # These two share a start time, but are not exported together.
+        export(server, "early", "sum", CUMULATIVE, counted(-60, (10, 70), (70, 130)))
+        export(server, "later", "sum", CUMULATIVE, counted(-60, (60, 120), (120, 180)))
+        assert minutes("later") == [60, 60]
 
 
 def test_metric_rates_percentiles_of_prometheus_buckets():

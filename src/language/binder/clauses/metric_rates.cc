@@ -44,6 +44,11 @@ const syntax::Expr* bucketed_time(const syntax::Expr& call) {
     return call.is_call("time_bucket") || call.is_call("date_trunc") ? call.args[1] : nullptr;
 }
 
+// The points of one export can have slightly different times, and so can the starts of one process's metrics.
+constexpr int export_spread_ms = 1000;
+// A series that was missing for longer than this counts as new. A look at its process's whole life would be slow.
+constexpr std::int64_t series_gap_ms_max = 3'600'000;
+
 std::string sql_time_of(std::string_view ms) {
     return concat("to_timestamp((", ms, ") / 1000.0)");
 }
@@ -58,6 +63,8 @@ class MetricQuery {
         TRY(read_range());
         write("WITH RECURSIVE \"metric sums\" AS (");
         write_sums();
+        write("), \"metric starts\" AS MATERIALIZED (");
+        write_starts();
         write("), ");
         write_parts();
         write_result();
@@ -239,13 +246,14 @@ class MetricQuery {
     }
 
     // A delta point counts from its start time. So does a first point, unless earlier points may be missing.
+    // `first_of` is the series of a first point for which write_starts() may know better.
     // `open_since` is the time of a series' newest point, as long as the next point can still be expected. From then
     // on, a rate assumes that the series grows as fast as before.
     void write_increases() {
         const std::string time = quoted_name(time_name_), t = concat("epoch_ms(", time, ")");
         const std::string le = "CAST(_value ->> '$.attributes.le' AS TEXT)",
                           is_delta = "_value ->> 'temporality' = 'delta'";
-        const std::string began = concat("coalesce(TRY_CAST(_value ->> 'start_time' AS TIMESTAMP), ", time, ")");
+        const std::string began = start_time_sql();
         const std::string began_ms = concat("epoch_ms(", began, ")"), slot = slot_of(time, t);
         const std::string previous = concat("lag(CASE WHEN ", is_delta, " THEN NULL ELSE ", t, " END) OVER w");
         const std::string is_first = previous + " IS NULL";
@@ -272,20 +280,57 @@ class MetricQuery {
                   ") OVER w END AS previous_counts, ");
         if (has_rate_)
             write("CASE WHEN lead(", time, ") OVER w IS NULL AND ", t, " < ", finish_, " AND epoch_ms(now()) - ", t,
-                  " <= min((", t, " - ", since, ") * 2, ", metric_reach_ms, ") THEN ", t, " END AS open_since, ");
+                  " <= min((", t, " - coalesce(", since, ", ", began_ms, ")) * 2, ", metric_reach_ms, ") THEN ", t,
+                  " END AS open_since, ");
+        write("CASE WHEN ", is_first, " AND NOT coalesce(", is_delta, ", false) AND ", began_ms, " < ", t,
+              start_.empty() ? "" : concat(" AND ", t, " >= ", start_), " THEN weir_series(_value) END AS first_of, ");
         write(since, " AS since, ", t, " AS t, CASE WHEN ", is_first, " THEN ", slot_of(began, began_ms), " ELSE lag(",
               slot, ") OVER w END AS since_slot, lag(", slot, ", 0) OVER w AS last_slot ");
         copy({given_.select.items_end, given_.select.from_end});
         write(" WHERE ");
-        write_conditions(time);
+        write_conditions(time, metric_reach_ms);
         write(" WINDOW w AS (PARTITION BY weir_series(_value), ", le, " ORDER BY ", time, ")");
     }
 
+    std::string start_time_sql() const {
+        return concat("coalesce(TRY_CAST(_value ->> 'start_time' AS TIMESTAMP), ", quoted_name(time_name_), ")");
+    }
+
+    // Some SDKs give a new series the start time of its process. If that process has exported without the series, the
+    // series has only grown since then. That holds only if the process exports its series together, so the first point
+    // must have come beside older series. SQLite runs this query only if the range has a first point.
+    void write_starts() {
+        const std::string time = quoted_name(time_name_);
+        const std::string process = concat("coalesce(CAST(_value ->> 'resource' AS TEXT), '') AS resource, ",
+                                           "coalesce(CAST(_value ->> 'scope' AS TEXT), '') AS scope, epoch_ms(",
+                                           start_time_sql(), ") / ", export_spread_ms, " AS began, ");
+        write("SELECT s.series AS series, max(CASE WHEN e.t <= s.t - ", export_spread_ms, " THEN e.t END) AS exported ",
+              "FROM (SELECT *, count(*) OVER (PARTITION BY resource, scope, began, t / ", export_spread_ms,
+              ") AS new_points FROM (SELECT ", process, "weir_series(_value) AS series, min(epoch_ms(", time,
+              ")) AS t ");
+        copy({given_.select.items_end, given_.select.from_end});
+        write(" WHERE ");
+        write_conditions(time, series_gap_ms_max);
+        write(" GROUP BY 1, 2, 3, 4)", start_.empty() ? "" : " WHERE t >= " + start_, ") AS s JOIN (SELECT ", process,
+              "epoch_ms(", time, ") AS t, count(*) AS points ");
+        copy({given_.select.items_end, given_.select.from_end});
+        write(" WHERE ");
+        write_range(time, metric_reach_ms);
+        write("_value ->> 'temporality' = 'cumulative' GROUP BY 1, 2, 3, 4) AS e ON e.resource = s.resource AND ",
+              "e.scope = s.scope AND e.began = s.began AND e.t < s.t + ", export_spread_ms,
+              " GROUP BY 1 HAVING sum(CASE WHEN e.t > s.t - ", export_spread_ms,
+              " THEN e.points END) > max(s.new_points)");
+    }
+
+    // It is widened to find the neighbours of points, and ends with AND.
+    void write_range(const std::string& time, std::int64_t before_ms) {
+        if (!bounds_.start.empty()) write(time, " >= ", bounds_.start, " - INTERVAL '", before_ms, " ms' AND ");
+        if (!bounds_.finish.empty()) write(time, " < ", bounds_.finish, " + INTERVAL '", metric_reach_ms, " ms' AND ");
+    }
+
     // Points without a value are left out, so the increase during a failed scrape counts.
-    void write_conditions(const std::string& time) {
-        const std::string reach = concat("INTERVAL '", metric_reach_ms, " ms' AND ");
-        if (!bounds_.start.empty()) write(time, " >= ", bounds_.start, " - ", reach);
-        if (!bounds_.finish.empty()) write(time, " < ", bounds_.finish, " + ", reach);
+    void write_conditions(const std::string& time, std::int64_t before_ms) {
+        write_range(time, before_ms);
         for (const Expr* test : conjuncts(given_.select.where)) {
             if (std::ranges::count(bounds_.tests, test) > 0) continue;
             write("(");
@@ -310,22 +355,25 @@ class MetricQuery {
                       " - coalesce(lag(grown", a, ") OVER scrape, 0.0) END AS ");
             write("grown", a, ", ", amounts_[a].filter == nullptr ? "" : concat("passes", a, ", "));
         }
-        write("lag(le) OVER scrape AS low, le, counts, previous_counts, since, t, since_slot, last_slot FROM (");
+        write(
+            "lag(le) OVER scrape AS low, le, counts, previous_counts, first_of, since, t, since_slot, last_slot FROM "
+            "(");
         write_increases();
         write(
-            ") WHERE since IS NOT NULL WINDOW scrape AS (PARTITION BY series, t ORDER BY "
+            ") WHERE coalesce(since, first_of) IS NOT NULL WINDOW scrape AS (PARTITION BY series, t ORDER BY "
             "coalesce(TRY_CAST(nullif(le, '+Inf') AS REAL), 1e308) "
             "ROWS BETWEEN UNBOUNDED PRECEDING AND UNBOUNDED FOLLOWING)");
     }
 
-    std::string sum_keys() const {
-        return concat(key_names(), has_percentile_ ? "low, le, counts, previous_counts, " : "",
-                      has_rate_ ? "open_since, " : "", "last_slot");
+    std::string fixed_keys() const {
+        return concat(key_names(), has_percentile_ ? "low, le, counts, previous_counts, " : "", "last_slot");
     }
+    std::string sum_keys() const { return concat(fixed_keys(), has_rate_ ? ", open_since" : ""); }
 
     // If an increase spans several slots, `late` is its part in the last one. `pace` is the increase per millisecond.
     void write_sums() {
-        write("SELECT ", sum_keys(), ", min(since_slot, last_slot) AS first_slot, max(t) AS last_t");
+        write("SELECT ", sum_keys(), ", first_of, min(since_slot, last_slot) AS first_slot, max(t) AS last_t, ",
+              "max(since) AS last_since");
         for (std::size_t a = 0; a < amounts_.size(); ++a) {
             const std::string grown =
                 concat(amounts_[a].filter == nullptr ? "" : concat("passes", a, " * "), "grown", a);
@@ -334,7 +382,24 @@ class MetricQuery {
         }
         write(" FROM (");
         has_percentile_ ? write_histogram_buckets() : write_increases();
-        write(") WHERE since IS NOT NULL GROUP BY ", sum_keys(), ", since_slot");
+        write(") WHERE coalesce(since, first_of) IS NOT NULL GROUP BY ", sum_keys(), ", first_of, since_slot");
+    }
+
+    // Returns the sums, with each first point counted from the export before it, if there is one.
+    std::string sums_since_exports() const {
+        std::string sql = concat("(SELECT ", fixed_keys(), ", last_t, CASE WHEN exported IS NULL THEN first_slot ELSE ",
+                                 slot_of(sql_time_of("exported"), "exported"), " END AS first_slot");
+        if (has_rate_)
+            sql +=
+                ", CASE WHEN exported IS NULL OR epoch_ms(now()) - last_t <= (last_t - exported) * 2 THEN open_since "
+                "END AS open_since";
+        for (std::size_t a = 0; a < amounts_.size(); ++a)
+            append_all(sql, ", total", a, ", coalesce(total", a, " * (last_t - last_slot) / (last_t - exported), late",
+                       a, ") AS late", a, ", coalesce(total", a, " / (last_t - exported), pace", a, ") AS pace", a);
+        return sql +
+               " FROM (SELECT *, CASE WHEN first_of IS NOT NULL THEN (SELECT max(s.exported) FROM \"metric starts\" AS "
+               "s WHERE s.series = m.first_of) END AS exported FROM \"metric sums\" AS m) "
+               "WHERE coalesce(last_since, exported) IS NOT NULL)";
     }
 
     // Goes from the last slot to the first, which works for buckets of any length.
@@ -345,8 +410,9 @@ class MetricQuery {
         write("\"metric parts\" AS (SELECT ", columns, ", ",
               has_rate_ ? concat("CASE WHEN open_since IS NULL THEN last_slot ELSE ", slot_before(finish_), " END")
                         : "last_slot",
-              " AS slot, ", has_rate_ ? finish_ : "0", " AS next_slot FROM \"metric sums\" UNION ALL SELECT ", columns,
-              ", ", slot_before("slot"), ", slot FROM \"metric parts\" WHERE slot > first_slot) ");
+              " AS slot, ", has_rate_ ? finish_ : "0", " AS next_slot FROM ", sums_since_exports(),
+              " UNION ALL SELECT ", columns, ", ", slot_before("slot"),
+              ", slot FROM \"metric parts\" WHERE slot > first_slot) ");
     }
 
     // Returns the length of a slot in milliseconds. Buckets such as months differ in length, so it finds the next

@@ -9,7 +9,8 @@
 //
 //   increases   how much the series grew up to each point, and since when. The range is widened to find neighbours
 //   sums        the increases with the same keys, the same first slot and the same last slot, added up
-//   parts       one row for each slot of those
+//   starts      for a series whose first point is in the range: the previous export of its process
+//   parts       one row for each slot of the sums
 //   the result  the parts, grouped by slot
 #pragma once
 
