@@ -2,7 +2,7 @@ room(apply LEVEL 8
   SOURCES applier.cc checkpoint_schedule.cc checkpointing.cc cut_rules.cc disk_space.cc flow_costs.cc log_position.cc names.cc queued_drops.cc recovery.cc rows.cc
           sections.cc unlinks.cc
           altering/alter.cc altering/follow_source.cc altering/gained_paths.cc altering/migrate.cc altering/replace.cc
-          altering/view_columns.cc altering/widen.cc
+          altering/rebuild_chain.cc altering/view_columns.cc altering/widen.cc
           defining/claims.cc defining/decoding.cc defining/define.cc defining/stream_schemas.cc defining/topics.cc defining/trial.cc
           erasing/disk_cuts.cc erasing/erase.cc erasing/purge.cc erasing/repair.cc erasing/rewrites.cc erasing/upkeep.cc
           flows/build.cc flows/disk_waits.cc flows/limit_use.cc flows/links.cc flows/readers.cc flows/refreshed.cc

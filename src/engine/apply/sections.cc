@@ -106,6 +106,8 @@ class Applier::Sections {
     }
 
     Status operator()(const log::DefineStream& define) {
+        if (Stream* rebuilt = define.rebuild ? find_stream(define.id) : nullptr)
+            return answer(self_.flows_->rebuild_chain(*rebuilt, define));
         Status defined = self_.define_stream(define, append_ms_);
         Stream* stream = find_stream(define.id);
         return answer(defined && stream != nullptr ? self_.bind_schemas(*stream, append_ms_) : std::move(defined));

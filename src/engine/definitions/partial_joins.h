@@ -24,6 +24,11 @@ inline std::string partial_join_name(ObjectId flow) {
     return concat("joined ", flow.packed());
 }
 
+// See catalog/flow_faults.h.
+inline std::string deleted_events_name(ObjectId view) {
+    return concat("deleted ", view.packed());
+}
+
 inline log::ObjectPut emptied_table(ObjectId table) {
     return {flow_fault_kind_name, emptied_table_name(table), {"", ""}};
 }

@@ -122,6 +122,7 @@ struct FlowHistory {
     std::int64_t kept_before_ms = INT64_MIN;
     bool has_inherited_flush = false;         // it took over what FLUSH did to the view that it replaced. Format 6
     std::vector<TimeSpan> kept_results = {};  // of any view that reads events. Format 11
+    bool has_erased_groups = false;           // DELETE has removed rows of this view, and not their events. Format 11
     bool has_kept_rows() const { return kept_before_ms != INT64_MIN; }
 };
 

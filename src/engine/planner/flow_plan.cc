@@ -743,7 +743,7 @@ Result<sql::CreateStream> settled_as(int semantics, sql::CreateStream statement,
     if (!query.event_time.sql.empty()) TRY(take_own_event_time(statement));
     TRY(settle_retention(statement, model, source, present == nullptr));
     if (replaces && present->is_protected) statement.is_protected = true;
-    if (replaces) query.from_now = present->query->from_now;
+    if (replaces && !query.rebuild) query.from_now = present->query->from_now;
     if (replaces) {  // a table's _deleted moves behind a new column
         const bool grows = statement.is_table && statement.schema.columns.size() != present->schema.columns.size();
         statement.schema.revision = present->schema.revision + (grows ? 1 : 0);

@@ -96,6 +96,20 @@ std::vector<InputChange> input_changes(const Definitions& present, const ViewDef
     return changes;
 }
 
+ViewPtr changed_partner(const Definitions& present, const ViewDefinition& flow, const FindPast& past_of) {
+    const Past input = past_of(flow.stream);
+    if (flow.traits().follows_rows || input.last_arrival_ms == INT64_MIN) return nullptr;
+    const Upstream upstream(present);
+    const std::int64_t first_join_ms = std::max(flow.created_at_ms, input.first_arrival_ms);
+    for (const ObjectId source : flow.sources) {
+        // A DELETE that erases rows is no arrival, and its time is not kept.
+        if (upstream.events(source) == nullptr && upstream.flow(source) != nullptr &&
+            (upstream.last_change_ms(source, past_of) >= first_join_ms || past_of(source).has_deletions))
+            return present.flow(upstream.flow(source)->name);
+    }
+    return nullptr;
+}
+
 std::vector<InputChange> missed_events(const Definitions& present, const ViewDefinition& old,
                                        const sql::CreateView& next, const FindPast& past_of) {
     if (old.traits().is_recomputed) return {};

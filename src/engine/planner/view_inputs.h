@@ -35,6 +35,10 @@ struct InputChange {
 };
 std::vector<InputChange> input_changes(const Definitions& present, const ViewDefinition& view, const FindPast& past_of);
 
+// Returns a table or view that the flow has joined events with on arrival, and whose rows have changed since. Null:
+// there is none.
+ViewPtr changed_partner(const Definitions& present, const ViewDefinition& flow, const FindPast& past_of);
+
 // Returns the reasons why the view `next` would lack events that `old` has counted, or that its own streams
 // once had. They are of the first three kinds.
 std::vector<InputChange> missed_events(const Definitions& present, const ViewDefinition& old,

@@ -17,7 +17,11 @@ namespace {
 // Sets the two flags of `written`, whose ranges come from the entries from `first` on.
 void note_losses(const LogSnapshot& snapshot, LogIndex first, WrittenOffsets& written) {
     const std::optional<LogIndex> oldest = snapshot.journal.first_index();
-    const bool lacks_journal = snapshot.journal.last_index >= first && (!oldest || *oldest > first);
+    std::int64_t starts = 0;
+    for (const auto& [partition, bound] : snapshot.bounds)
+        starts += bound.start_offset;
+    const bool lacks_journal = snapshot.journal.last_index >= first && (!oldest || *oldest > first) &&
+                               starts > snapshot.journal.restart_offsets;
     for (const auto& [partition, bound] : snapshot.bounds) {
         const auto range = written.ranges.find(partition);
         const bool is_cut = range != written.ranges.end() && range->second.from < bound.start_offset;

@@ -33,6 +33,10 @@ class AlterParser {
         alter_.name = TRY(cursor_.name(alter_.is_table ? "a table after ALTER TABLE" : "a stream after ALTER STREAM"));
         alter_.protects = TRY(parse_set_protected(cursor_));
         if (alter_.protects) return std::move(alter_);
+        if (cursor_.accept({"REBUILD"})) {
+            alter_.rebuild = TRY(parse_chain_rebuild(cursor_));
+            return std::move(alter_);
+        }
         alter_.compacts = cursor_.accept({"COMPACT"});
         if (alter_.compacts) return std::move(alter_);
         if (const bool accepts = cursor_.accept({"ACCEPT"}); accepts || cursor_.accept({"DECODE"})) {
@@ -580,7 +584,8 @@ Status check_change(const CreateStream& from, const CreateStream& to, bool chang
     const bool gains_items = from.query && now.columns.size() > old.columns.size();
     if (from.is_table && !changes_columns &&
         (from.primary_key != to.primary_key ||
-         (!gains_items && (old.columns.size() != now.columns.size() || query_of(from) != query_of(to)))))
+         (!gains_items &&
+          (old.columns.size() != now.columns.size() || (query_of(from) != query_of(to) && !to.query->rebuild)))))
         return refuse(from.query ? "a table keeps its key and its SELECT, and can only gain columns at the end"
                                  : "a table keeps its key, and only ALTER TABLE changes its columns");
     const auto needs_alter = [&](const std::string& why, const std::string& clause) {

@@ -1,6 +1,7 @@
 // What follows AS SELECT in a derived stream or a table, and the joins that views have too, as plain values.
 #pragma once
 
+#include "base/chain_rebuild.h"
 #include "binder/places.h"
 
 #include <cstddef>
@@ -72,6 +73,9 @@ struct FlowQuery {
     bool is_from_topic = false;
     Placed event_time;                     // the column of its own EVENT TIME; empty: events keep their source's time
     std::optional<std::int64_t> delay_ms;  // behind that, as it was sent
+    // REBUILD or KEEP RESULTS: what OR REPLACE does with the events that another SELECT has made. Never stored.
+    std::optional<ChainRebuild> rebuild;
+    bool keeps_results = false;
 
     // SELECT * of the first stream, and nothing else: events keep their bytes.
     bool is_whole_event() const;

@@ -151,6 +151,7 @@ struct AlterStream {
     std::optional<SchemaStep> schema_step = {};
     std::optional<Setting> retain_min_ms = {};  // -1: no MIN
     std::optional<CustomerClause> customers = {};
+    std::optional<ChainRebuild> rebuild = {};  // it stands alone
 };
 
 // The statement again, canonical: what the log's entry carries. parse(canonical(x)) == x in meaning.

@@ -143,7 +143,8 @@ struct CreateView {
     bool is_protected = false;
     std::uint64_t key_pairs_max = 0;  // MAX n PAIRS PER KEY of a row view; 0: not said
     CustomerClause customers = {};
-    std::string origin = {};  // of TRANSLATED (origin.h); empty: the query was written in our own SQL
+    std::string origin = {};            // of TRANSLATED (origin.h); empty: the query was written in our own SQL
+    bool takes_current_tables = false;  // as in RebuildView. It is never stored
 
     bool is_refreshed() const { return refresh.every_ms > 0; }
 };

@@ -46,6 +46,8 @@ constexpr Format sent_doubt_rules = Format::v11;  // a query for another shard s
 // log::Retract; journals trace derived events; views remember which results a DELETE has kept; only the builds behind a
 // flow refuse an Erase.
 constexpr Format retractions = Format::v11;
+// log::DefineStream can rebuild a chain; journals begin again; views remember that DELETE has removed their groups.
+constexpr Format chain_rebuilds = Format::v11;
 // Format 11: limits.
 constexpr Format stops_for_disk = Format::v11;  // the entry StopFlow
 constexpr Format long_patterns = Format::v11;   // all flows have the limits of queries on LIKE and regular expressions

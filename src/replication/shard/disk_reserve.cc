@@ -18,7 +18,7 @@ bool is_dropping_section(const log::Section& section) {
     if (const auto* erase = std::get_if<log::Erase>(&section))
         return erase->step == log::Erase::Step::hidden_events || erase->step == log::Erase::Step::keyed_rows;
     if (const auto* remove = std::get_if<log::Remove>(&section)) return remove->partition == dead_letter_partition;
-    if (const auto* define = std::get_if<log::DefineStream>(&section)) return define->version > 1;
+    if (const auto* define = std::get_if<log::DefineStream>(&section)) return define->version > 1 && !define->rebuild;
     return std::holds_alternative<log::DropStream>(section) || std::holds_alternative<log::DropView>(section) ||
            std::holds_alternative<log::CatalogDrop>(section) || std::holds_alternative<log::Trim>(section);
 }

@@ -17,10 +17,6 @@ std::string wait_name(ObjectId flow) {
     return concat("wait ", flow.packed());
 }
 
-std::string deleted_name(ObjectId view) {
-    return concat("deleted ", view.packed());
-}
-
 const apply::CatalogObject* find_flow_fault(const CatalogSnapshot& present, const std::string& name) {
     const auto found = present.objects->find({flow_fault_kind().name, name});
     return found == present.objects->end() ? nullptr : found->second.get();
@@ -70,7 +66,7 @@ void add_flow_faults(const CatalogSnapshot& present, std::vector<Fault>& faults)
                 {name, Health::behind, wait->created_at_ms,
                  concat("the ", apply::flow_kind_name(flow->kind), ' ', name, ' ', wait_text(present, awaited))});
         }
-        if (const apply::CatalogObject* deleted = find_flow_fault(present, deleted_name(flow->id)))
+        if (const apply::CatalogObject* deleted = find_flow_fault(present, apply::deleted_events_name(flow->id)))
             faults.push_back({name, Health::incomplete, deleted->created_at_ms,
                               deleted_events_text(present, name, stream_of_fault(*deleted))});
         if (const apply::CatalogObject* joined = find_flow_fault(present, apply::partial_join_name(flow->id)))
@@ -105,7 +101,7 @@ std::vector<log::Section> flow_fault_changes(const CatalogSnapshot& present,
     if (faults.empty()) return changes;
     for (const auto& flow : present.views)
         for (const ObjectId id : {flow.value->id, flow.value->replacement})
-            kept.insert({deleted_name(id), apply::partial_join_name(id), apply::emptied_table_name(id)});
+            kept.insert({apply::deleted_events_name(id), apply::partial_join_name(id), apply::emptied_table_name(id)});
     for (const auto& [name, fault] : faults)
         if (!kept.contains(name)) changes.emplace_back(log::ObjectDrop{flow_fault_kind().name, std::string(name)});
     return changes;
@@ -122,18 +118,18 @@ std::string endless_wait_warning(const apply::FlowPlan& plan) {
 }
 
 log::ObjectPut deleted_events_fault(ObjectId view, ObjectId stream) {
-    return {flow_fault_kind().name, deleted_name(view), {std::to_string(stream.packed()), ""}};
+    return {flow_fault_kind().name, apply::deleted_events_name(view), {std::to_string(stream.packed()), ""}};
 }
 
 Status inherit_deleted_events(Catalog& catalog, const CatalogSnapshot& before, ObjectId from, ObjectId to) {
-    for (const auto fault_name : {deleted_name, apply::partial_join_name})
+    for (const auto fault_name : {apply::deleted_events_name, apply::partial_join_name})
         if (const apply::CatalogObject* fault = find_flow_fault(before, fault_name(from)))
             TRY(catalog.put_object(flow_fault_kind(), fault_name(to), fault->body));
     return {};
 }
 
 Result<Changed> accept_deleted_events(Catalog& catalog, ObjectId view) {
-    return drop_flow_fault(catalog, deleted_name(view), view);
+    return drop_flow_fault(catalog, apply::deleted_events_name(view), view);
 }
 
 Result<Changed> accept_partial_joins(Catalog& catalog, ObjectId flow) {

@@ -418,9 +418,7 @@ Result<ViewPtr> view_to_alter(const CatalogSnapshot& present, const std::string&
     if (if_exists) return ViewPtr();
     TRY(check_not_plain_view(present, name));
     return make_error(Errc::not_found, "there is no materialized view named ", name,
-                      present.stream(name)
-                          ? "; streams and tables cannot be rebuilt, and ALTER STREAM or ALTER TABLE changes them"
-                          : "");
+                      present.stream(name) ? "; it is a stream or a table, so use ALTER STREAM or ALTER TABLE" : "");
 }
 
 // `otherwise`: the text of a statement that no client sent.
@@ -799,8 +797,10 @@ Result<Changed> LocalCatalog::redefine(const record::Stream& stream, sql::Create
     }
     const bool has_new_key = sql::has_new_dedup_key(stream.schema, next.schema);
     const std::string mark = mark_of_loss(*snapshot(), stream, numbered);
+    const std::optional<ChainRebuild> rebuild = next.query ? next.query->rebuild : std::nullopt;
+    if (rebuild) TRY(require_format(snapshot()->format, since::chain_rebuilds, "REBUILD of a derived stream or table"));
     const std::string statement = sql::definition(std::move(next));
-    if (definition_of(stream.statement) == statement) return Changed{false, stream.id, shard_->visible()};
+    if (definition_of(stream.statement) == statement && !rebuild) return Changed{false, stream.id, shard_->visible()};
     log::DefineStream define{stream.id, stream.version + 1, stream.name, statement, author_of(sent, statement)};
     if (has_new_key) define.key = ids_from_now ? log::DefineStream::Key::from_now : log::DefineStream::Key::changed;
     record::Stream later = stream;
@@ -809,6 +809,7 @@ Result<Changed> LocalCatalog::redefine(const record::Stream& stream, sql::Create
     later.id = stream.id;
     if (!grows_without_limit(stream)) TRY(check_public_stream(later, public_key_of(stream.name)));
     define.migrates = migration != nullptr;
+    define.rebuild = rebuild;
     define.readers = TRY(apply::restated_readers(*snapshot(), stream,
                                                  std::make_shared<record::Stream>(std::move(later)), define.migrates));
     if (migration != nullptr && migration->is_dry_run) return Changed{false, stream.id, shard_->visible()};
@@ -892,6 +893,14 @@ Result<Changed> LocalCatalog::alter(const sql::AlterStream& as_written) {
                           "; it is a stream, and FOLLOW MIGRATIONS is only for mirrors");
     if (as_written.schema_step)
         return change(apply::schema_command(*stream, *as_written.schema_step, author_of(as_written.sent, "")));
+    if (as_written.rebuild) {
+        sql::CreateStream same = TRY(stream_of(*stream));
+        if (!same.query)
+            return make_error(Errc::invalid_argument, stream->name,
+                              " has no SELECT, so there is nothing to compute again: name a flow that reads it");
+        same.query->rebuild = as_written.rebuild;
+        return redefine(*stream, std::move(same), as_written.sent);
+    }
     if (as_written.compacts) return change(log::Compact{stream->id});
     if (!as_written.new_name.empty()) return rename(*stream, as_written);
     auto next = TRY(sql::altered(TRY(stream_of(*stream)), as_written));

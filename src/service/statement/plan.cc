@@ -572,8 +572,13 @@ class Planner {
                 return std::vector<Proposal>{{"alter", std::move(alteration.statement), std::move(alteration.loss)}};
             proposals.push_back({"alter", std::move(alteration.statement), std::move(alteration.loss)});
         }
-        if (stored.query && !is_same_select(present, stored, wanted))
-            proposals.push_back({"alter", sql::as_replacement(object.text)});
+        if (stored.query && !is_same_select(present, stored, wanted)) {
+            const std::optional<ChainRebuild>& rebuild = wanted.query->rebuild;
+            proposals.push_back({rebuild ? "rebuild" : "alter", sql::as_replacement(object.text)});
+            // FROM RETAINED may stand in the file because of an earlier change, so it does not consent to this loss.
+            if (rebuild && rebuild->from_retained)
+                proposals.back().loss = "REBUILD FROM RETAINED loses the results of expired events";
+        }
         if (proposals.empty()) return protecting(goal, stream, wanted.is_protected);
         return proposals;
     }

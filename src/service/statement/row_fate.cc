@@ -93,6 +93,9 @@ class FateFinder {
         const record::StreamPtr stream =
             create.or_replace ? present_.stream(present_.declared_name(create.name)) : nullptr;
         if (stream == nullptr) return RowFate();
+        if (create.query && create.query->rebuild && stream->is_derived &&
+            !is_same_select(present_, TRY(sql::parse_as<sql::CreateStream>(stream->statement)), create))
+            return rebuilt(*stream, *create.query->rebuild);
         RowFate fate = stream_is_kept(*stream);
         if (create.query) append_all(fate.notice, " as they are. The new SELECT applies only to later events");
         return fate;
@@ -103,6 +106,7 @@ class FateFinder {
         const record::StreamPtr stream = present_.stream(present_.declared_name(alter.name));
         if (stream == nullptr) return RowFate();
         const std::string all = what_it_has(*stream);
+        if (alter.rebuild) return rebuilt(*stream, *alter.rebuild);
         if (alter.compacts) return RowFate{FateKind::lost, all + " are lost, except the last one of each key"};
         const Result<sql::Statement> stored = sql::parse(stream->statement);
         const auto* before = stored ? std::get_if<sql::CreateStream>(&stored.value()) : nullptr;
@@ -188,6 +192,12 @@ class FateFinder {
         });
     }
 
+    RowFate rebuilt(const record::Stream& stream, const ChainRebuild& rebuild) const {
+        const std::string all = concat(what_it_has(stream), " and the flows behind it are computed again");
+        if (rebuild.from_retained) return {FateKind::lost, all + ", and the results of expired events are lost"};
+        return {FateKind::may_differ, all + " and may differ"};
+    }
+
     // A stream that was renamed in a pipeline file is a new, empty one, so the notice names both streams.
     static std::string select_change(const sql::CreateView& stored, const sql::CreateView& next) {
         if (stored.is_row_view || next.is_row_view || sql::same_word(stored.stream, next.stream))
@@ -213,14 +223,6 @@ class FateFinder {
         InputChanges others = apply::input_changes(present_, view, past_of_);
         std::erase_if(others, [](const auto& change) { return change.kind < apply::InputChange::Kind::from_now; });
         RowFate fate = same_values(view);
-        for (const apply::InputChange& change : others)
-            if (change.kind == apply::InputChange::Kind::joined &&
-                sql::find_named(next.joins, change.name, &sql::Join::name))
-                fate.warnings.emplace_back(WarningCode::changed_values,
-                                           concat("earlier events are joined with ", change.name,
-                                                  " as it is now, so their rows in ", view.name,
-                                                  " may change or disappear. ALTER MATERIALIZED VIEW adds, renames and "
-                                                  "drops columns without that"));
         const record::StreamPtr source = present_.source(next.stream);
         if (stored.is_row_view != next.is_row_view && !stored.joins.empty() && !next.joins.empty() &&
             source != nullptr && !source->is_table())

@@ -27,6 +27,7 @@ constexpr std::uint8_t new_key_type = 35, new_key_from_now_type = 36, forgetting
 constexpr std::uint8_t forgetting_retract_type = 74;
 constexpr std::uint8_t define_view_type = 6;
 constexpr std::uint8_t migration_type = 91;  // a DefineStream that `migrates`
+constexpr std::uint8_t rebuild_type = 92;    // and one with `rebuild`
 
 struct SectionType {
     std::uint8_t number;
@@ -112,6 +113,7 @@ std::uint8_t type_of(const Section& section) {
     if (const auto* define = std::get_if<DefineStream>(&section); define && define->key != DefineStream::Key::same)
         return define->key == DefineStream::Key::changed ? new_key_type : new_key_from_now_type;
     if (const auto* define = std::get_if<DefineStream>(&section); define && define->migrates) return migration_type;
+    if (const auto* define = std::get_if<DefineStream>(&section); define && define->rebuild) return rebuild_type;
     if (const auto* remove = std::get_if<Remove>(&section); remove && remove->forgets_ids)
         return forgetting_remove_type;
     if (const auto* retract = std::get_if<Retract>(&section); retract && retract->forgets_ids)
@@ -126,9 +128,10 @@ Result<Section> blank_section(std::uint8_t type) {
     if (type == drop_query_type) return Section(ObjectDrop{saved_query_kind_name, ""});
     if (type == forgetting_remove_type) return Section(Remove{{}, 0, {}, true});
     if (type == forgetting_retract_type) return Section(Retract{.stream = {}, .forgets_ids = true});
-    if (type == migration_type) {
+    if (type == migration_type || type == rebuild_type) {
         DefineStream define;
-        define.migrates = true;
+        define.migrates = type == migration_type;
+        if (type == rebuild_type) define.rebuild.emplace();
         return Section(std::move(define));
     }
     if (type == new_key_type || type == new_key_from_now_type) {
@@ -207,6 +210,9 @@ struct SectionFields {
     void operator()(Of<CatalogDrop>& s) { wire(s.id); }
     void operator()(Of<DefineStream>& s) {
         wire(s.id, s.version, s.name, s.statement);
+        if (s.rebuild)
+            wire(s.rebuild->from_retained, s.rebuild->takes_current_tables, s.rebuild->moves_consumers,
+                 s.rebuild->read_offsets);
         CHECK(s.readers.empty() || !s.author.text.empty());
         author(s.author);
         rest(s.readers, [&](auto& reader) { wire(reader.flow, reader.name, reader.version, reader.text); });

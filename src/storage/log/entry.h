@@ -13,6 +13,7 @@
 //   catalog drop:  id u64
 //   define stream: id u64 | version u32 | name | statement | author
 //                  one with a new DEDUP KEY has a type of its own, and another with FROM NOW
+//                  so has a rebuild, which has before the author: 3 flags u8 | read offsets i64
 //   rename stream: id u64 | version u32 | name | swapped with u64 | claim epoch u64 | author
 //   define view:   id u64 | stream u64 | name | statement | author
 //   drop stream: id u64 | with its views: u8 1      drop view: id u64 | author
@@ -54,6 +55,7 @@
 #pragma once
 
 #include "base/activity.h"
+#include "base/chain_rebuild.h"
 #include "base/format.h"
 #include "base/ids.h"
 #include "base/result.h"
@@ -123,6 +125,9 @@ struct DefineStream {
     enum class Key : std::uint8_t { same, changed, from_now } key = Key::same;
     // A table changes as planner/migration.h describes. Needs format 6, and is alone in its entry.
     bool migrates = false;
+    // Its flow and those behind it are computed again (apply/altering/rebuild_chain.cc). Needs format 11, and is alone
+    // in its entry.
+    std::optional<ChainRebuild> rebuild = {};
 };
 // Needs format 4.
 struct RenameStream {

@@ -15,6 +15,7 @@ namespace weir::log {
 namespace {
 
 constexpr std::uint8_t journal_state_version = 1, sealed_journal_version = 2;  // the second needs format 4
+constexpr std::uint8_t restarted_journal_version = 3;                          // needs format 11
 constexpr std::size_t record_prefix_bytes = 8;  // length and crc, not counted in the length
 constexpr std::size_t record_fixed_bytes = 25;  // index to batch count
 constexpr std::size_t record_batch_bytes = 16;
@@ -32,12 +33,13 @@ void journal_record_fields(auto& wire, auto& record) {
     wire.list(record.batches, [&](auto& batch) { wire(batch.partition, batch.count, batch.base_offset); });
 }
 
-void journal_state_fields(auto& wire, auto& state, bool is_sealed) {
-    if (is_sealed) wire(state.sealed_through);
+void journal_state_fields(auto& wire, auto& state, std::uint8_t version) {
+    if (version >= sealed_journal_version) wire(state.sealed_through);
+    if (version >= restarted_journal_version) wire(state.restarted_at, state.restart_offsets);
     wire(state.last_index);
     wire.list(state.files, [&](auto& file) {
         wire(file.first_index, file.bytes, file.first_append_ms, file.last_append_ms);
-        if (is_sealed) wire(file.generation);
+        if (version >= sealed_journal_version) wire(file.generation);
     });
 }
 
@@ -175,6 +177,16 @@ std::vector<std::string> Journal::advance_before(std::int64_t append_ms) {
     return forget_first(count);
 }
 
+std::vector<std::string> Journal::restart(LogIndex at, std::int64_t offsets) {
+    CHECK(queue_.empty());
+    CHECK(at > state_.restarted_at);
+    std::vector<std::string> gone = forget_first(state_.files.size());
+    state_.last_index = state_.sealed_through = last_index_ = LogIndex(0);
+    state_.restarted_at = at;
+    state_.restart_offsets = offsets;
+    return gone;
+}
+
 std::vector<std::string> Journal::adopt(const JournalState& thinned) {
     CHECK(thinned.sealed_through <= state_.sealed_through);
     const auto end = std::ranges::upper_bound(state_.files, thinned.sealed_through, {}, &JournalFileState::first_index);
@@ -309,9 +321,11 @@ Result<std::optional<JournalRecord>> JournalReader::step() {
 std::string JournalState::encode() const {
     std::string out;
     MessageWriter w(out);
-    const bool is_sealed = sealed_through.value > 0;
-    w.u8(is_sealed ? sealed_journal_version : journal_state_version);
-    journal_state_fields(w, *this, is_sealed);
+    const std::uint8_t version = restarted_at.value > 0     ? restarted_journal_version
+                                 : sealed_through.value > 0 ? sealed_journal_version
+                                                            : journal_state_version;
+    w.u8(version);
+    journal_state_fields(w, *this, version);
     return out;
 }
 
@@ -325,16 +339,16 @@ Result<JournalState> JournalState::decode(std::string_view bytes) {
     MessageReader r(bytes);
     JournalState state;
     const std::uint8_t version = r.u8();
-    const bool is_sealed = version == sealed_journal_version;
-    if (version != journal_state_version && !is_sealed) return bad;
-    journal_state_fields(r, state, is_sealed);
+    if (version < journal_state_version || version > restarted_journal_version) return bad;
+    journal_state_fields(r, state, version);
     if (!r.is_whole()) return bad;
     LogIndex floor;
     for (const JournalFileState& file : state.files) {
         if (file.first_index <= floor || file.bytes == 0 || file.bytes > INT64_MAX) return bad;
         floor = file.first_index;
     }
-    if (is_sealed && state.sealed_through.value == 0) return bad;
+    if (version == sealed_journal_version && state.sealed_through.value == 0) return bad;
+    if (version == restarted_journal_version && state.restarted_at.value == 0) return bad;
     if (std::max(floor, state.sealed_through) > state.last_index || state.last_index.value > INT64_MAX) return bad;
     return state;
 }

@@ -47,7 +47,7 @@ struct JournalFileState {
     std::uint64_t bytes = 0;
     std::int64_t first_append_ms = 0;  // append time of its first record (roll by age)
     std::int64_t last_append_ms = 0;   // latest append time of its records (retention)
-    std::uint64_t generation = 0;      // of a thinned file: the journal's sealed_through then
+    std::uint64_t generation = 0;      // of a thinned file: the journal's sealed_through then. Or its restarted_at
 };
 struct JournalState {
     std::vector<JournalFileState> files;  // ascending; none is empty
@@ -55,6 +55,10 @@ struct JournalState {
     // Set by compaction. The files up to this index get no more records, and each node thins them when it has time.
     // Readers skip their ticks, so that it makes no difference to a flow how far a node has come.
     LogIndex sealed_through = LogIndex(0);
+    // Set by the last REBUILD of a derived stream: its entry, and the sum of the offsets at which the partitions began
+    // again. Format 11.
+    LogIndex restarted_at = LogIndex(0);
+    std::int64_t restart_offsets = 0;
     // Of the first record that is still there; nullopt: there is none.
     std::optional<LogIndex> first_index() const;
     std::string encode() const;
@@ -95,6 +99,9 @@ class Journal {
     // before: while records are queued the last file stays.
     std::vector<std::string> advance_before(std::int64_t append_ms);
     void seal();  // the next record begins a new file. Flush before
+    // Forgets all records, so that earlier indexes can be written again. Their files need a new generation in the
+    // options. Flush before. Returns paths, as advance_before() does.
+    std::vector<std::string> restart(LogIndex at, std::int64_t offsets);
     // The files of `thinned` take the place of those up to its sealed_through. Returns paths, as advance_before() does.
     std::vector<std::string> adopt(const JournalState& thinned);
 

@@ -106,6 +106,14 @@ void PartitionLog::begin_at(std::int64_t offset) {
     state_.start_offset = state_.end_offset = end_offset_ = offset;
 }
 
+std::vector<std::string> PartitionLog::restart() {
+    CHECK(queue_.empty());
+    std::vector<std::string> gone = advance_start(end_offset_);
+    CHECK(state_.segments.empty());
+    state_.start_offset = state_.end_offset = ++end_offset_;
+    return gone;
+}
+
 Unsynced PartitionLog::take_unsynced() {
     log_.reset();
     index_.reset();

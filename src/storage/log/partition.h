@@ -170,6 +170,9 @@ class PartitionLog {
     // batches are queued the start goes no further than the last flush()'s end and the last segment stays, so where
     // segments begin would depend on when flush() ran.
     std::vector<std::string> advance_start(std::int64_t offset);
+    // Removes all records, and skips one offset, so that a reader at the old end is out of range. Flush before.
+    // Returns paths, as advance_start() does.
+    std::vector<std::string> restart();
     // The offset below which retention may cut: the end of the last segment of those at the front whose records' append
     // times are all before `append_ms` (end_offset() when that is all of them); start_offset() when there is none. What
     // is queued does not count.

@@ -96,8 +96,8 @@ struct SectionWords {
     std::string operator()(const log::CatalogPut& s) const { return "create " + printable(s.name); }
     std::string operator()(const log::CatalogDrop& s) const { return "drop " + s.id.file_text(); }
     std::string operator()(const log::DefineStream& s) const {
-        return concat("stream ", s.id.file_text(), " ", printable(s.name), " version ", s.version, ": ",
-                      out.shown(s.statement));
+        return concat("stream ", s.id.file_text(), " ", printable(s.name), " version ", s.version,
+                      s.rebuild ? ", rebuilt: " : ": ", out.shown(s.statement));
     }
     std::string operator()(const log::RenameStream& s) const {
         return concat("stream ", s.id.file_text(), s.other.is_null() ? " is renamed to " : " swaps with ",

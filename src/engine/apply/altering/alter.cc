@@ -244,7 +244,8 @@ Result<std::optional<FlowPlan>> Applier::Flows::plan_other_select(const Alterati
     const record::Stream& old = *change.stream.def;
     const sql::CreateStream before = TRY(stored_stream(old.name, old.statement));
     const bool is_restated = own.statement == change.def->statement;
-    if (is_restated || !create.query || !before.query) return std::optional<FlowPlan>();
+    // A rebuild checks and opens the new SELECT itself.
+    if (is_restated || !create.query || !before.query || create.query->rebuild) return std::optional<FlowPlan>();
     const std::size_t items = before.query->items.size();
     // The text of FROM TOPIC does not show its items.
     const bool has_gained = self_.format() >= since::topic_tables_gain_columns && old.is_from_topic &&

@@ -230,6 +230,7 @@ Status Applier::Flows::hand_over(View& old, View& next, const std::vector<log::R
             overlong_texts.inherit(next.id, old.id);
             TRY(inherit_omissions(old, next));
             next.history.kept_results = old.history.kept_results;
+            next.history.has_erased_groups = old.history.has_erased_groups;
             if (unknown_zones.contains(old.id.packed()) || old.overflows.zones > 0) next.overflows.zones++;
         }
         if (next.plan.revision > 0)

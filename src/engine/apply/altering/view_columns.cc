@@ -55,6 +55,7 @@ Past Applier::Flows::past_of(ObjectId id) const {
     for (const auto& log : found->second->partitions) {
         past.has_expired = past.has_expired || has_lost_start(*found->second, log->state());
         past.is_compacted = past.is_compacted || log->state().rewrites.compacted_below > 0;
+        past.has_deletions = past.has_deletions || log->rewrites().sealed_below > log->rewrites().compacted_below;
     }
     past.first_arrival_ms = found->second->arrivals.first_ms;
     past.last_arrival_ms = std::ranges::max(found->second->arrivals.last_ms);

@@ -154,6 +154,7 @@ Status Applier::alter_stream(Stream& stream, const log::DefineStream& sent) {
     }
     auto create = TRY(stored_stream(define.name, define.statement));
     create.schema.registered = TRY(schemas_of_stream(find_in(objects_.snapshot()), old.id));
+    if (create.query) create.query->rebuild = define.rebuild;
     if (!define.migrates)
         TRY(sql::check_change(TRY(stored_stream(old.name, old.statement)), create, format() >= since::altered_columns));
     if (create.schema.needs_keys() && !old.schema.needs_keys()) {

@@ -31,9 +31,16 @@
 
 namespace weir::apply {
 
-constexpr std::size_t flush_bytes = 4 * limits::mib;     // queued appends before they are written
-constexpr std::size_t late_bytes_max = 4 * limits::mib;  // late rows before a row commit is forced
-constexpr std::size_t fed_bytes_max = 4 * limits::mib;   // what a flow is fed of a batch at once
+constexpr std::size_t flush_bytes = 4 * limits::mib;       // queued appends before they are written
+constexpr std::size_t late_bytes_max = 4 * limits::mib;    // late rows before a row commit is forced
+constexpr std::size_t fed_bytes_max = 4 * limits::mib;     // what a flow is fed of a batch at once
+constexpr std::int64_t recounted_events_max = 50'000'000;  // by all flows of one REBUILD
+
+// `ranges` are ascending, and apart.
+inline bool has_offset_in(const std::vector<log::OffsetRange>& ranges, log::OffsetRange wanted) {
+    const auto range = std::ranges::upper_bound(ranges, wanted.from, {}, &log::OffsetRange::to);
+    return range != ranges.end() && range->from < wanted.to;
+}
 
 // Makes an error one that ends the process, because other replicas and a replay would not meet it.
 template <class T>

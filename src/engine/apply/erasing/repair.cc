@@ -30,16 +30,10 @@
 namespace weir::apply {
 namespace {
 
-constexpr std::int64_t recounted_events_max = 50'000'000;  // by all flows of one entry
 constexpr std::size_t repaired_key_bytes_max = 128 * limits::mib, repaired_key_overhead = 80;
 constexpr std::size_t recounted_rows_a_step = 4096;
 
 using OffsetRanges = std::vector<log::OffsetRange>;  // ascending, and apart
-
-bool has_offset_in(const OffsetRanges& ranges, log::OffsetRange wanted) {
-    const auto range = std::ranges::upper_bound(ranges, wanted.from, {}, &log::OffsetRange::to);
-    return range != ranges.end() && range->from < wanted.to;
-}
 
 stream::PartitionRows some_rows_of(const stream::PartitionRows& rows, std::size_t first, std::size_t count) {
     stream::PartitionRows some = rows;
@@ -352,11 +346,14 @@ Status Applier::Flows::repair_table(Repair& repair) {
     });
 }
 
-Status Applier::Flows::repair_row_view(Repair& repair) {
-    View& view = *repair.view;
+Status Applier::Flows::repair_row_view(View& view) {
     TRY(seed_again(view));
+    return feed_stored_events(view);
+}
+
+Status Applier::Flows::feed_stored_events(View& view) {
     for (Stream* input : view.inputs) {
-        TRY(read_again(*input, view, repair.ranges_in(*input), [&](const stream::PartitionRows& rows) -> Status {
+        TRY(read_again(*input, view, Repair().ranges_in(*input), [&](const stream::PartitionRows& rows) -> Status {
             if (!view.stopped()) TRY(after_telling(view, view.rows->add_events(input->def->id, rows)));
             if (!view.stopped()) TRY(after_telling(view, view.rows->drain()));
             return count_fed(4096);
@@ -371,7 +368,7 @@ Status Applier::Flows::carry_out(Repair& repair) {
     self_.rewrites_->note_removal(view.id);
     view.changed = view.touched = true;
     TRY(self_.write_dirty_rows(view));
-    Status repaired = view.op ? repair_groups(repair) : view.table ? repair_table(repair) : repair_row_view(repair);
+    Status repaired = view.op ? repair_groups(repair) : view.table ? repair_table(repair) : repair_row_view(view);
     // As in a build, damage in old events ends the flow and not the node, unless another node has them.
     if (!repaired && (!is_damage(repaired.error()) || self_.options_.can_get_copy)) return repaired;
     if (!repaired) self_.stop_view(view, repaired.error().detail + "; restore the file, and create this flow again");
@@ -429,8 +426,11 @@ Status Applier::Flows::retract(const log::Retract& retract, const std::function<
 // ---- What later corrections must know
 
 Status Applier::Flows::note_kept_results(const log::Retract& retract) {
-    for (const ObjectId id : retract.erased)
-        keep_results_so_far(*self_.views_.at(id));
+    for (const ObjectId id : retract.erased) {
+        View& view = *self_.views_.at(id);
+        keep_results_so_far(view);
+        if (id == retract.stream) view.history.has_erased_groups = true;
+    }
     std::map<const Stream*, std::vector<TimeSpan>> times;  // each stream is read once for all its views
     for (const ObjectId id : retract.kept) {
         View& view = *self_.views_.at(id);

@@ -68,7 +68,7 @@ Status Applier::Build::count(Input& input, const log::JournalRecord& record) {
     return {};
 }
 
-Result<bool> Applier::Build::feed(std::int64_t until_us) {
+Result<bool> Applier::Build::feed(std::int64_t until_us, LogIndex before) {
     if (view_.stopped()) return true;
     if (!std::exchange(looked_back_, true)) {
         // After a restart: the records up to the cursor, without reading their batches.
@@ -84,7 +84,7 @@ Result<bool> Applier::Build::feed(std::int64_t until_us) {
         LogIndex index = no_more_records;
         for (Input& input : inputs_)
             index = std::min(index, TRY(input.journal.next_index()));
-        if (index == no_more_records) return true;
+        if (index >= before) return true;
         TRY(feed_index(index));
         cursor_ = index;
         if (view_.stopped()) return true;

@@ -27,7 +27,8 @@ class Applier::Build {
 
     // Feeds whole indexes, one at least, until the monotonic clock says `until_us` or everything up to the journals'
     // last flush is fed. True: nothing is left. Errors as PartitionReader, JournalReader and Flows::step().
-    Result<bool> feed(std::int64_t until_us);
+    // It leaves the indexes from `before` on for a later call.
+    Result<bool> feed(std::int64_t until_us, LogIndex before = no_more_records);
     // Records that the last feed() fed.
     std::uint64_t just_fed() const { return fed_ - fed_before_; }
     // Records of its streams that are still to be fed.

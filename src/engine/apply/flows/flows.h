@@ -121,6 +121,10 @@ class Applier::Flows {
     // Gives `next`, which has the name by now, the readers of `old` and the rows that KEEP HISTORY keeps.
     Status hand_over(View& old, View& next, const std::vector<log::Restated>& restated);
 
+    // ---- rebuild_chain.cc. Errors are answers to the statement, except io and disk_full.
+
+    Status rebuild_chain(Stream& stream, const log::DefineStream& define);
+
     // ---- view_columns.cc. Errors are answers to the statement, except io and disk_full.
 
     // For ADD and DROP COLUMN: notes in `create` from when on its new columns are whole. Returns whether they need a
@@ -260,6 +264,15 @@ class Applier::Flows {
     Status remove_all_rows(View& view);
     Status seed_again(View& view);
 
+    Result<bool> has_own_deletions(View& flow);
+    Status check_rebuilt_flow(View& flow, const FlowPlan& plan, std::span<View* const> chain,
+                              const ChainRebuild& allowed);
+    Status check_chain(std::span<View* const> chain, const log::DefineStream& define);
+    void restart_stream(Stream& stream, bool moves_groups);
+    Status empty_flow(View& flow);
+    Status open_emptied(View& flow);
+    Status fill_again(View& flow, const log::JournalState& old_journal);
+
     // migrate.cc: the checks, the step before the table changes, and the step after it.
     Result<std::vector<ObjectId>> plan_migration(const Stream& stream, const record::StreamPtr& def,
                                                  const std::vector<log::Restated>& restated) const;
@@ -300,7 +313,8 @@ class Applier::Flows {
     Result<std::string> plan_repair(View& view, const log::Retract& retract, Repair& repair);
     Status repair_groups(Repair& repair);
     Status repair_table(Repair& repair);
-    Status repair_row_view(Repair& repair);
+    Status repair_row_view(View& view);
+    Status feed_stored_events(View& view);  // to a row view
     Status carry_out(Repair& repair);
     Status note_kept_results(const log::Retract& retract);
     static void keep_results_so_far(View& view);

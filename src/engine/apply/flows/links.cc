@@ -374,6 +374,7 @@ ViewRecord Applier::Flows::record_of(const View& view) {
     record.history.kept_before_ms = view.history.kept_before_ms;
     record.history.has_inherited_flush = view.history.has_inherited_flush;
     record.history.kept_results = view.history.kept_results;
+    record.history.has_erased_groups = view.history.has_erased_groups;
     if (view.is_plain_view()) return record;
     record.kind = view.kind;
     record.history = view.history;

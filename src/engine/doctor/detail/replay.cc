@@ -232,6 +232,7 @@ Result<RecomputedView> recompute_derived(os::Disk& disk, store::Database& view_d
         found.why_not = "one of its streams was altered: the DELAY that applied to each event is unknown";
     if (plan.over && input.view.history.stopped.value != 0) found.why_not = "it has stopped";
     const StreamRecord& own = input.streams->at(input.view_id);
+    if (own.journal.restarted_at.value != 0) found.why_not = "REBUILD has given its events other offsets";
     if (has_removals(own.dead) || std::ranges::any_of(own.partitions, has_removals))
         found.why_not = "some of its events were deleted or compacted";
     if (!found.why_not.empty()) return found;

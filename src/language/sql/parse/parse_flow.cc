@@ -31,8 +31,12 @@ Result<std::string> parse_alias(Cursor& cursor) {
     if (cursor.sees_any({"SEMI", "ANTI"}) && cursor.peek(1).is_one_of({"JOIN", "LEFT"}) &&
         !syntax::qualifies_a_name(cursor.tokens(), cursor.peek().text))
         return std::string();
-    const bool is_followed =
-        ends_source(cursor.peek(1)) || cursor.peek(1).is_one_of({"SEMI", "ANTI", "ALLOW", "EVENT", "WITHIN"});
+    // A stored statement can have this alias, but another word follows it there.
+    if (cursor.sees({"REBUILD"}) &&
+        (cursor.peek(1).kind == TokenKind::end || cursor.peek(1).is(";") || cursor.peek(2).is_word("RETAINED")))
+        return std::string();
+    const bool is_followed = ends_source(cursor.peek(1)) ||
+                             cursor.peek(1).is_one_of({"SEMI", "ANTI", "ALLOW", "EVENT", "WITHIN", "REBUILD"});
     if (!cursor.peek().is_name() || ends_source(cursor.peek()) || !is_followed) return std::string();
     return cursor.name("an alias");
 }
@@ -331,6 +335,12 @@ class FlowParser {
             query_.retain_min_ms = TRY(cursor_.duration("MIN"));
         } else if (cursor_.accept({"FROM", "NOW"})) {
             query_.from_now = true;
+        } else if (cursor_.sees_any({"REBUILD", "KEEP"}) && (query_.rebuild || query_.keeps_results)) {
+            return cursor_.error("REBUILD and KEEP RESULTS cannot be combined");
+        } else if (cursor_.accept({"REBUILD"})) {
+            query_.rebuild = TRY(parse_chain_rebuild(cursor_));
+        } else if (cursor_.accept({"KEEP", "RESULTS"})) {
+            query_.keeps_results = true;
         } else if (cursor_.accept({"SEMANTICS"})) {
             query_.semantics = TRY(cursor_.semantics(since::derived_streams));
             if (query_.semantics >= since::printed_expressions) query_.printed = TRY(parse_printed(cursor_));
@@ -363,6 +373,23 @@ class FlowParser {
 
 Status parse_joins(Cursor& cursor, const std::string& stream, std::string& alias, std::vector<Join>& joins) {
     return parse_all_joins(cursor, stream, alias, joins, nullptr);
+}
+
+Result<ChainRebuild> parse_chain_rebuild(Cursor& cursor) {
+    ChainRebuild rebuild;
+    for (;;) {  // each round takes tokens
+        if (cursor.accept({"FROM", "RETAINED"})) {
+            rebuild.from_retained = true;
+        } else if (cursor.accept({"WITH"})) {
+            TRY(cursor.expect({"CURRENT", "TABLES"}));
+            rebuild.takes_current_tables = true;
+        } else if (cursor.accept({"CONSUMERS"})) {
+            TRY(cursor.expect({"FROM", "NOW"}));
+            rebuild.moves_consumers = true;
+        } else {
+            return rebuild;
+        }
+    }
 }
 
 Status parse_origin(Cursor& cursor, std::string& origin) {

@@ -25,6 +25,7 @@ bool begins_view_clause(const Cursor& cursor, std::size_t at) {
     if (word.is_word("EMIT")) return next.is_word("CHANGES") || next.is_word("FINAL");
     if (word.is_word("FROM")) return (next.is_word("NOW") && !cursor.token(at + 2).is("(")) || next.is_word("RETAINED");
     if (word.is_word("KEEP") && next.is_word("FOREVER")) return true;
+    if (word.is_word("WITH")) return next.is_word("CURRENT") && cursor.token(at + 2).is_word("TABLES");
     if (word.is_word("MAX")) return next.kind == TokenKind::number && cursor.token(at + 2).is_word("PAIRS");
     if ((word.is_word("ALLOW") && next.is_word("PARTIAL")) || (word.is_word("FOLLOW") && next.is_word("TABLES")))
         return !cursor.token(at - 1).is_one_of({"FROM", "JOIN"});
@@ -173,6 +174,7 @@ Result<bool> parse_row_view_clauses(Cursor& cursor, TokenSpan query, CreateView&
     view.from_retained = cursor.accept({"FROM", "RETAINED"});
     view.keeps_history = !view.from_retained && cursor.accept({"KEEP", "HISTORY"});
     view.allows_partial = cursor.accept({"ALLOW", "PARTIAL"});
+    view.takes_current_tables = cursor.accept({"WITH", "CURRENT", "TABLES"});
     if (!cursor.accept({"SEMANTICS"})) return true;
     const Result<std::int64_t> said = cursor.integer("SEMANTICS", since::row_views, semantics_newest);
     if (!said) return false;
@@ -549,6 +551,8 @@ class ViewParser {
                 view_.rebuilds = true;
             } else if (TRY(cursor_.accept_once({"ALLOW", "PARTIAL"}))) {
                 view_.allows_partial = true;
+            } else if (TRY(cursor_.accept_once({"WITH", "CURRENT", "TABLES"}))) {
+                view_.takes_current_tables = true;
             } else if (TRY(cursor_.accept_once({"REVISION"}))) {
                 TRY(parse_view_history(cursor_, view_));
             } else if (TRY(cursor_.accept_once({"KEEP"}))) {

@@ -129,6 +129,7 @@ Result<std::vector<RowPiece>> resolve_row(Cursor& cursor, const syntax::Expr& ex
 // parse_flow.cc. The cursor stands behind the first source of a FROM. Errors: invalid_argument, unsupported.
 Status parse_joins(Cursor& cursor, const std::string& stream, std::string& alias, std::vector<Join>& joins);
 // The cursor stands behind AS. Leaves it at the end of the statement.
+Result<ChainRebuild> parse_chain_rebuild(Cursor& cursor);  // what follows REBUILD
 Result<FlowQuery> parse_flow_query(Cursor& cursor, bool is_table);
 // The cursor stands at FROM TOPIC. `stream` has the columns that the statement lists, if any.
 Result<FlowQuery> parse_from_topic(Cursor& cursor, const CreateStream& stream);

@@ -14,6 +14,7 @@
 #include "sql/flow_doubts.h"
 #include "sql/masks.h"
 #include "sql/settle_stream.h"
+#include "statement/defining/chain_consumers.h"
 #include "statement/defining/column_changes.h"
 #include "statement/defining/id_changes.h"
 #include "statement/defining/path_changes.h"
@@ -394,6 +395,10 @@ Outcome perform(const Run& run, const sql::CreateStream& as_written) {
     if (!create.schema.masks.empty()) TRY(check_takes_json(run, "MASK", create.name, create.schema.subject));
     if (!create.query && record::has_now_defaults(create.schema))
         TRY(check_takes_json(run, "DEFAULT now()", create.name, create.schema.subject));
+    const bool rebuilds = stream != nullptr && create.or_replace && create.query && create.query->rebuild;
+    if (auto refused = rebuilds ? check_dependents(run, create.name, "rebuilding ") : std::nullopt)
+        return std::move(*refused);
+    if (rebuilds) TRY(await_consumers(run, create.name, *create.query->rebuild));
     Outcome outcome = changed(run, catalog.create(create));
     if (const record::StreamPtr made = catalog.snapshot()->stream(create.name); made != nullptr && outcome.has_changed)
         std::ranges::move(warnings_of_columns(create, *made), std::back_inserter(outcome.summary.value().warnings));
@@ -433,6 +438,7 @@ Outcome perform(const Run& run, const sql::CreateView& as_written) {
     const bool writes = !create.if_not_exists || catalog.snapshot()->views.find(create.name) == nullptr;
     if (writes) TRY(check_disk_space(run.context));
     TRY(check_source_has_its_windows(run.context, create));
+    if (create.or_replace && !create.takes_current_tables) TRY(check_same_partners(run, create.name, &create));
     Warnings of_sinks = create.or_replace ? replaced_view_warnings(run, create.name) : Warnings();
     Outcome outcome = changed(run, catalog.create(create));
     if (outcome.has_changed) outcome.summary.value().warnings = std::move(of_sinks);
@@ -507,6 +513,12 @@ Outcome perform(const Run& run, const sql::AlterStream& as_written) {
         alter.is_table = alter.is_table && named->is_table();  // on a stream, ALTER TABLE means ALTER STREAM
     TRY(sql::settle_stream(alter, run.context.catalog.snapshot()->format));
     sql::settle_limits(alter, run.context.catalog.snapshot()->format);
+    if (alter.rebuild) {
+        if (auto refused = check_dependents(run, alter.name, "rebuilding ")) return std::move(*refused);
+        TRY(check_disk_space(run.context));
+        TRY(await_consumers(run, alter.name, *alter.rebuild));
+        return changed(run, run.context.catalog.alter(alter));
+    }
     if (alter.schema_step) return perform_schema_step(run, std::move(alter));
     TRY(check_subject(run, alter.subject.value_or("")));
     TRY(check_rewrites(run, alter));

@@ -185,48 +185,58 @@ Warnings copy_warnings(const Run& run, const record::Stream& target, const std::
 }
 
 Status check_new_select(const Run& run, const catalog::CatalogSnapshot& present, const record::Stream& stream,
-                        const sql::CreateStream& next) {
-    if (!stream.is_derived || !next.query || next.query->from_now || next.query->is_from_topic) return {};
+                        sql::CreateStream& next) {
+    if (!stream.is_derived || !next.query || next.query->is_from_topic) return {};
+    sql::FlowQuery& query = *next.query;
     const sql::CreateStream stored = TRY(sql::parse_as<sql::CreateStream>(stream.statement));
-    if (!stored.query || is_same_select(present, stored, next)) return {};
-    const auto find = [&present](std::string_view name) { return present.source(name); };
-    const Result<sql::CreateStream> settled = apply::settle_flow(next, &stored, find, present.format);
-    // The catalog refuses these changes, with FROM NOW or without.
-    if (!settled || !sql::check_change(stored, settled.value()) || !stored.query->unions.empty() ||
-        !next.query->unions.empty() || stored.query->lateness_ms || next.query->lateness_ms ||
-        (stored.is_table && settled.value().schema.columns.size() == stored.schema.columns.size()))
+    // If the flow was created FROM NOW, that clause is part of its definition, and says nothing about a change.
+    const bool was_from_now = stored.query && stored.query->from_now;
+    if (!stored.query || is_same_select(present, stored, next)) {
+        if (!was_from_now || query.from_now) query.rebuild.reset();
         return {};
+    }
+    if (query.rebuild && query.from_now && !was_from_now)
+        return Error{Errc::invalid_argument,
+                     "REBUILD uses the new SELECT for all events, and FROM NOW only for later ones: leave one out"};
+    if (query.rebuild || query.keeps_results || (query.from_now && !was_from_now)) return {};
+    const auto find = [&present](std::string_view name) { return present.source(name); };
+    sql::CreateStream rebuilt = next;
+    rebuilt.query->rebuild.emplace();
+    const Result<sql::CreateStream> settled = apply::settle_flow(rebuilt, &stored, find, present.format);
+    if (!settled || !sql::check_change(stored, settled.value())) return {};  // the catalog says why
+    const bool needs_rebuild =
+        !stored.query->unions.empty() || !query.unions.empty() || stored.query->lateness_ms || query.lateness_ms ||
+        (stored.is_table && settled.value().schema.columns.size() == stored.schema.columns.size());
     const catalog::Pasts pasts = TRY(catalog::read_pasts(run.context.catalog.home(), run.context.clock));
-    const auto has_had_events = [&](const std::string& name) {
-        const record::StreamPtr source = present.source(name);
-        return source != nullptr && catalog::find_in(pasts)(source->id).last_arrival_ms != INT64_MIN;
-    };
-    if (!has_had_events(stored.query->stream) && !has_had_events(next.query->stream)) return {};
-    return make_error(
-        Errc::conflict, stream.name, " has another SELECT now, and would keep what that has made of the ",
-        "stored events. Nothing was changed. To use the new SELECT only for later events, add FROM NOW at "
-        "the end. To use it for all events, DROP ",
-        stream.is_table() ? "TABLE " : "STREAM ", sql::quoted_if_needed(stream.name),
-        " CASCADE, and create it and its readers again");
+    if (!needs_rebuild && catalog::find_in(pasts)(present.flow(stream.name)->stream).last_arrival_ms == INT64_MIN)
+        return {};
+    return make_error(Errc::conflict, stream.name,
+                      " has another SELECT now, so the statement must say what becomes of the stored events. Nothing "
+                      "was changed. To compute them again, with all flows behind them, add REBUILD at the end",
+                      needs_rebuild ? ""
+                                    : concat(". To use the new SELECT only for later events, add ",
+                                             was_from_now ? "KEEP RESULTS" : "FROM NOW", " at the end"));
 }
 
-Status check_same_partners(const Run& run, const std::string& view_name) {
+Status check_same_partners(const Run& run, const std::string& view_name, const sql::CreateView* next) {
     const auto present = run.context.catalog.snapshot();
-    const apply::ViewPtr view = present->flow(view_name);
+    const apply::ViewPtr view = present->flow(present->declared_name(view_name));
     if (view == nullptr || view->type != apply::FlowType::aggregation || view->sources.size() < 2) return {};
     const catalog::Pasts pasts = TRY(catalog::read_pasts(run.context.catalog.home(), run.context.clock));
-    const apply::FindPast past_of = catalog::find_in(pasts);
-    std::vector<apply::InputChange> changes = apply::input_changes(*present, *view, past_of);
-    // A DELETE that erases rows is no arrival, and its time is not kept.
-    for (const auto& [name, joined] : present->views)
-        if (joined->kind != apply::FlowKind::stream && std::ranges::count(view->sources, joined->id) > 0 &&
-            past_of(joined->id).has_deletions && past_of(view->stream).last_arrival_ms != INT64_MIN)
-            changes.push_back({apply::InputChange::Kind::joined, name});
-    const auto change = std::ranges::find(changes, apply::InputChange::Kind::joined, &apply::InputChange::kind);
-    if (change == changes.end()) return {};
-    return make_error(Errc::conflict, "REBUILD would join all events of ", view->name, " with the present rows of ",
-                      change->name, ", and ", change->text(),
-                      ". Nothing was changed. If the old results may change, add WITH CURRENT TABLES at the end");
+    const apply::ViewPtr partner = apply::changed_partner(*present, *view, catalog::find_in(pasts));
+    if (partner == nullptr) return {};
+    if (next != nullptr) {
+        // The catalog refuses a bare JOIN, and a view that follows its tables equals its query.
+        const sql::Join* const join = sql::find_named(next->joins, partner->name, &sql::Join::name);
+        if (join == nullptr || !join->says_arrival || next->is_row_view) return {};
+        for (const std::string* text : {&view->statement, &latest_statement(*view)})
+            if (view_difference(*present, TRY(sql::stored_view(*text)), *next) == sql::ViewDifference::none) return {};
+    }
+    return make_error(Errc::conflict, next != nullptr ? "OR REPLACE" : "REBUILD", " would join all events of ",
+                      view->name, " with the present rows of ", partner->name, ", and ",
+                      apply::InputChange{apply::InputChange::Kind::joined, partner->name}.text(),
+                      ". Nothing was changed. If the old results may change, add WITH CURRENT TABLES at the end",
+                      next != nullptr ? ". ALTER MATERIALIZED VIEW adds, renames and drops columns without that" : "");
 }
 
 Warnings replaced_view_warnings(const Run& run, const std::string& name) {

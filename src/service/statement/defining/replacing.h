@@ -20,12 +20,13 @@ Warnings copy_warnings(const Run& run, const record::Stream& target, const std::
 Result<Warnings> check_swap(const Run& run, const sql::AlterStream& alter);
 
 // Errors: conflict, if OR REPLACE gives a derived stream or table another SELECT after it has read events, and does not
-// say what becomes of those.
+// say what becomes of those. It takes REBUILD out of `next` if the SELECT stays, so a script can run twice.
 Status check_new_select(const Run& run, const catalog::CatalogSnapshot& present, const record::Stream& stream,
-                        const sql::CreateStream& next);
+                        sql::CreateStream& next);
 
-// Errors: conflict, if the view has joined its events on arrival with rows that have changed since.
-Status check_same_partners(const Run& run, const std::string& view_name);
+// Errors: conflict, if the view has joined its events on arrival with rows that have changed since, and would join them
+// again. `next`: the statement of OR REPLACE, or null for REBUILD.
+Status check_same_partners(const Run& run, const std::string& view_name, const sql::CreateView* next = nullptr);
 
 Warnings replaced_view_warnings(const Run& run, const std::string& name);
 

@@ -165,6 +165,12 @@ class StreamReader final : public RowReader {
         first.cursor = {stream_->id.shard, LogIndex(definition.index + 1), 0, definition.log};
         first.limit = 1;
         first.append_time_ms = definition.said.from == From::time ? definition.said.from_ms : INT64_MIN;
+        // The target has the earlier events under their old offsets, so they must not count as missing.
+        const LogIndex rebuilt = TRY(snapshot()).journal.restarted_at;
+        if (job_.progress.start && definition.index < rebuilt.value) {
+            first.cursor.index = rebuilt;
+            return adapters::Position{first.cursor.text(), TRY(count_before(first.cursor))};
+        }
         if (const auto resumed = adapters::Position::parse(definition.resumed_at)) {
             first.cursor = TRY(Cursor::parse(resumed->cursor));
             first.append_time_ms = INT64_MIN;
@@ -237,7 +243,9 @@ class StreamReader final : public RowReader {
             const auto plan = events_->plan(next_);
             const query::LogSnapshot log = TRY(snapshot());  // first, because it knows why a stream is gone
             if (!plan) return plan.error();
-            if (passed_ == 0 && plan.value().page.skipped.events == 0 && TRY(begins_above_zero(log))) {
+            const bool is_rebuilt = passed_ < log.journal.restart_offsets && !plan.value().page.skipped.any();
+            if (is_rebuilt) TRY(check_between_entries());
+            if (is_rebuilt || (passed_ == 0 && plan.value().page.skipped.events == 0 && TRY(begins_above_zero(log)))) {
                 passed_ = TRY(count_before(next_.cursor));
                 continue;
             }
@@ -332,6 +340,16 @@ class StreamReader final : public RowReader {
         passed_twice_ = std::max<std::int64_t>(passed_ - before, 0);
         passed_ = std::max(passed_, before);
         return true;
+    }
+
+    // After a REBUILD, each entry has its new events, so a cursor between two entries still has its meaning.
+    Status check_between_entries() const {
+        if (next_.cursor.ordinal == 0 && stop_ <= passed_) return {};
+        return with_reason(Reason::position_lost,
+                           make_error(Errc::unsupported,
+                                      "the stream was rebuilt while the sink was in the middle of a batch. Look at the "
+                                      "target's last events, and then use RESUME SINK ",
+                                      sql::quoted_if_needed(job_.definition.said.name), " FROM a time or FROM NOW"));
     }
 
     // A mirror gives an empty stream Kafka's first offsets. Those before them are no loss.
