@@ -15,7 +15,7 @@ DELETE FROM orders USING orders o JOIN users u ON u.id = o.buyer WHERE u.banned;
 --> error: no condition connects o with orders
 DELETE FROM orders o USING users a, users b WHERE a.id = o.buyer AND b.banned;
 --> error: no condition connects b with o
-WITH doomed AS (SELECT id FROM users WHERE banned) DELETE FROM orders USING doomed WHERE true;
+DELETE FROM orders USING (SELECT id FROM users WHERE banned) doomed WHERE true;
 --> error: no condition connects doomed with orders
 UPDATE orders SET rate = 1 FROM users WHERE users.banned;
 --> error: write EXISTS
