@@ -50,7 +50,7 @@ constexpr Format retractions = Format::v11;
 constexpr Format chain_rebuilds = Format::v11;
 // Format 11: limits.
 constexpr Format stops_for_disk = Format::v11;  // the entry StopFlow
-constexpr Format long_patterns = Format::v11;   // all flows have the limits of queries on LIKE and regular expressions
+constexpr Format long_patterns = Format::v11;   // all flows have the limits of queries on patterns and on lpad()
 
 // Format 11: masks.
 constexpr Format masked_names = Format::v11;  // the name of a masked stream stays reserved after its DROP or RENAME

@@ -40,6 +40,8 @@ constexpr int corrected_results = 12;
 constexpr int long_expressions = 12;
 // Flows have hll(), hll_merge() and hll_count(), and views know uniq() and its like as count(DISTINCT).
 constexpr int unique_counts = 12;
+// An expression is refused if a part of it reads no column and fails.
+constexpr int failing_constants_refused = 12;
 
 // A flow can read _value without a search (sql/flow_searches.h).
 constexpr int value_without_search = 11;

@@ -26,6 +26,8 @@
 #include <array>
 #include <bit>
 #include <charconv>
+#include <iterator>
+#include <set>
 
 namespace weir::store {
 
@@ -615,6 +617,63 @@ Status check_row_numbers(const record::Schema& schema, const std::string& sql) {
     return {};
 }
 
+// Whether only its first operand is computed for every row.
+bool chooses(const syntax::Expr& expr) {
+    const bool is_call = expr.kind == syntax::Kind::call;
+    return expr.kind == syntax::Kind::choice ||
+           (is_call && (expr.text == "iif" || expr.text == "coalesce" || expr.text == "ifnull"));
+}
+
+// Returns the largest calls, casts and operations that read no column, except those in a branch.
+std::vector<const syntax::Expr*> constant_parts(const syntax::Expr& root) {
+    using syntax::Kind;
+    std::vector<const syntax::Expr*> all{&root}, parts;
+    for (std::size_t next = 0; next < all.size(); ++next)
+        std::ranges::copy(all[next]->args, std::back_inserter(all));
+    std::set<const syntax::Expr*> varying;
+    const auto varies = [&varying](const syntax::Expr* expr) { return varying.contains(expr); };
+    for (auto at = all.rbegin(); at != all.rend(); ++at)
+        if ((*at)->kind == Kind::column || std::ranges::any_of((*at)->args, varies)) varying.insert(*at);
+    all = {&root};
+    for (std::size_t next = 0; next < all.size(); ++next) {
+        const syntax::Expr& expr = *all[next];
+        const bool is_value = expr.kind == Kind::call || expr.kind == Kind::cast || expr.kind == Kind::binary;
+        if (!varies(&expr) && (is_value || chooses(expr)))
+            parts.push_back(&expr);
+        else
+            all.insert(all.end(), expr.args.begin(), chooses(expr) ? expr.args.begin() + 1 : expr.args.end());
+    }
+    return parts;
+}
+
+Status check_constant_parts(const std::string& sql, Use use, int semantics) {
+    constexpr std::size_t parts_at_once = 500;  // a SELECT has at most 2,000 results
+    const auto parsed = syntax::read_expression(sql, syntax::Grammar::sqlite);
+    if (!parsed) return {};
+    const syntax::Tree& tree = parsed.value().tree;
+    const std::vector<const syntax::Expr*> parts = constant_parts(*parsed.value().root);
+    for (std::size_t from = 0; from < parts.size(); from += parts_at_once) {
+        std::vector<std::string> texts;
+        for (std::size_t i = from; i < std::min(parts.size(), from + parts_at_once); ++i)
+            texts.emplace_back(tree.text(parts[i]->span));
+        SqliteExpression constants(record::Schema(), texts, use, ResultBounds(), semantics);
+        TRY(constants.compile());
+        record::ColumnBatch one_row;
+        one_row.rows = 1;
+        Evaluated result;
+        TRY(constants.evaluate(one_row, {}, result));
+        if (result.failures.empty() && result.failure.empty()) continue;
+        const Evaluated::Failure failure = result.failures.empty() ? Evaluated::Failure() : result.failures.front();
+        const std::string why = failure.why == record::Omission::failed && !result.failure.empty()
+                                    ? result.failure
+                                    : std::string(record::omission_text(failure.why));
+        return Error{Errc::invalid_argument,
+                     concat("a part that reads no column fails, whatever the event is: ", why, ". Correct that part"),
+                     0, static_cast<std::int64_t>(tree.tokens[parts[from + failure.expression]->span.first].position)};
+    }
+    return {};
+}
+
 }  // namespace
 
 Result<std::unique_ptr<Expression>> Expression::compile(const record::Schema& schema,
@@ -672,7 +731,7 @@ Status check_constants(const record::Schema& schema, const std::string& sql, Use
         if (failure.reason == Reason::bad_json_path && failure.subject.find(text) == std::string::npos)
             return refuse(failure.detail + ": a path begins with $, as in '$.a'", "");
     }
-    return {};
+    return semantics >= since::failing_constants_refused ? check_constant_parts(sql, use, semantics) : Status();
 }
 
 Result<std::string> constant_literal(const std::string& sql) {

@@ -4,6 +4,7 @@
 #include "store/detail/characters.h"
 #include "store/detail/function_table.h"
 #include "store/detail/pattern.h"
+#include "store/flow_format.h"
 #include "store/native_functions.h"
 
 #include <algorithm>
@@ -13,7 +14,7 @@
 namespace weir::store::detail {
 namespace {
 
-constexpr std::int64_t padded_characters_max = 4'096;  // an event must not be able to request megabytes
+constexpr std::int64_t padded_characters_max = 4'096;  // in a flow before since::long_patterns
 
 // The bytes of the first `count` characters.
 std::size_t front_bytes(std::string_view text, std::int64_t count) {
@@ -80,14 +81,18 @@ template <bool is_left>
 void pad_text(sqlite3_context* context, int count, sqlite3_value** arguments) {
     if (has_null(count, arguments)) return;
     const std::int64_t length = std::max<std::int64_t>(sqlite3_value_int64(arguments[1]), 0);
-    if (length > padded_characters_max) return fail_with(context, "lpad() and rpad() make at most 4096 characters");
+    if (length > padded_characters_max && !FlowFormatScope::allows_long_patterns())
+        return fail_with(context, "lpad() and rpad() make at most 4096 characters");
     std::string_view text = argument_text(arguments[0]);
     text = text.substr(0, front_bytes(text, length));
     const std::string_view fill = count == 3 ? argument_text(arguments[2]) : " ";
     const std::int64_t step = length_of(fill);
     std::string padding;
-    for (std::int64_t missing = length - length_of(text); missing > 0 && step > 0; missing -= step)
+    const std::size_t bytes_max = made_bytes_limit(context);
+    for (std::int64_t missing = length - length_of(text); missing > 0 && step > 0; missing -= step) {
+        if (padding.size() + static_cast<std::size_t>(missing) > bytes_max) return sqlite3_result_error_toobig(context);
         padding += fill.substr(0, front_bytes(fill, missing));
+    }
     give_string(context, is_left ? concat(padding, text) : concat(text, padding));
 }
 
