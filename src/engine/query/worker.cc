@@ -8,6 +8,7 @@
 #include "base/reason.h"
 #include "base/sanitizer.h"
 #include "base/text.h"
+#include "base/utf8.h"
 #include "binder/exact_types.h"
 #include "binder/rewrite.h"
 #include "os/clock.h"
@@ -167,9 +168,11 @@ class ChannelSink final : public store::RowSink {
         std::size_t bytes = 0;
         for (const store::ResultColumn& column : columns)
             bytes += column.name.size();
-        if (bytes > column_names_bytes_max)
-            return refuse("the names of the result's columns have more than 1 MiB together");
-        const std::vector<QueryColumn> told = columns_of(columns, types_, buckets_);
+        std::vector<QueryColumn> told = columns_of(columns, types_, buckets_);
+        // A column without AS is named by its expression, which may have a large value.
+        for (QueryColumn& column : told)
+            if (bytes > column_names_bytes_max)
+                column.name.resize(cut_utf8(column.name, column_names_bytes_max / told.size()).size());
         shown_ = ShownValues(told);
         repeated_rows_ = all_rows_;
         if (all_rows_ == 0) columns_ = columns_frame(told);

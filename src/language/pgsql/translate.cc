@@ -15,7 +15,7 @@
 namespace weir::pgsql {
 namespace {
 
-constexpr std::size_t depth_max = 200;  // of expressions and queries together
+constexpr std::size_t depth_max = syntax::height_max;  // of expressions and queries together
 constexpr std::size_t printed_bytes_max =
     8 * limits::query_bytes_max;  // all parts together, each as often as it is copied
 

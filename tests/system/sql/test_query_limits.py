@@ -64,7 +64,7 @@ SQL_LIMITS = [
     Limit(lambda n: "SELECT " + nested("abs(", n, ")"), 28, 200, "30 function calls"),
     Limit(lambda n: f"SELECT coalesce({listed('1', n)})", 127, 1000, "127 arguments"),
     Limit(lambda n: listed("SELECT 1", n, " UNION "), 500, 5000, "500 queries"),
-    Limit(lambda n: f"SELECT lpad('x', {n})", 4096, 10 ** 9, "4096"),
+    Limit(lambda n: f"SELECT length(lpad('x', {n}))", 100_000, 10 ** 9, "16777216 bytes"),
     Limit(lambda n: f"SELECT 'a' LIKE '{'a' * n}'", 50_000, 500_000, "50000 bytes"),
     Limit(lambda n: f"SELECT 'a' ~ '{'a' * n}'", 32_768, 500_000, "32768 bytes"),
     Limit(lambda n: f"SELECT repeat('a', {n}) ~ '{'b' * 20_000}'", 70_000, 900_000, "can search at most"),
@@ -142,6 +142,9 @@ CHAINS = [
     ("(" * 150 + "k = 0" + listed(" OR k = #)", 150, ""), 1),
     (nested("CASE WHEN k = # THEN # ELSE ", 100, " END", "-1"), 7),
     ("(" * 150 + "k" + " + 1)" * 150, 157),
+    ("k" + " + k - 1" * 200, 1207),
+    (f"length({listed('k', 300, ' || ')})", 300),
+    ("length(lpad('a', 5000, 'x'))", 5000),
 ]
 
 
@@ -158,6 +161,22 @@ def test_long_chains_work_on_both_ports_and_in_flows() -> None:
             assert server.sql(f"SELECT x FROM d{number}") == [[want]], number
 
 
+def test_a_flow_with_a_failing_constant_is_refused() -> None:
+    with Server() as server:
+        server.sql("CREATE STREAM s (k INTEGER, t TEXT)")
+        for constant, why in [("lpad('a', 500000, 'x')", "too big"), ("split_part('a', ',', 0)", "counts parts from 1"),
+                              ("json('{')", "JSON")]:
+            for create in [f"STREAM d AS SELECT k, t || {constant} AS x FROM s",
+                           f"STREAM d AS SELECT k FROM s WHERE k > 5 AND t = {constant}",
+                           f"MATERIALIZED VIEW d AS SELECT k, max({constant}) AS x FROM s GROUP BY k"]:
+                status, answer = send(server, "CREATE " + create)
+                assert status == 400 and "reads no column" in answer and why in answer, (create, answer)
+        server.sql("CREATE STREAM d AS SELECT CASE WHEN k > 0 THEN t ELSE json('{') END AS t FROM s")
+        wait_live(server, "d")
+        server.post("s", '{"k": 1, "t": "a"}')
+        assert server.sql("SELECT t FROM d") == [["a"]]
+
+
 @pytest.mark.costly
 def test_a_parameter_can_be_as_large_as_an_event() -> None:
     text, keys = "it's é" * 200_000, [f"{n:036}" for n in range(5000)]
@@ -168,6 +187,8 @@ def test_a_parameter_can_be_as_large_as_an_event() -> None:
         assert session.execute("SELECT k FROM t WHERE doc = %s", [text]).fetchall() == [("a",)]
         session.execute("UPDATE t SET doc = %s WHERE k = 'b'", [text[:300_000]])
         assert server.sql("SELECT length(doc) FROM t ORDER BY k") == [[len(text)], [300_000]]
+        session.execute("UPDATE t SET doc = doc || %s WHERE k = 'b'", [text * 2])
+        assert server.sql("SELECT length(doc) FROM t WHERE k = 'b'") == [[300_000 + 2 * len(text)]]
         server.sql("CREATE TABLE ids (k TEXT PRIMARY KEY)")
         server.sql("INSERT INTO ids (k) VALUES " + ", ".join(f"('{key}')" for key in keys))
         wait_for(lambda: server.sql("SELECT count(*) FROM ids") == [[5000]], "all rows")

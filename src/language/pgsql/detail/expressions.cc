@@ -678,9 +678,15 @@ Value Translator::arithmetic(const Expr& expr, Value left, Value right) {
     for (Value& side : both)
         if (expr.op == Op::divide && !side.constant) side.sql = concat("CAST(", side.sql, " AS INTEGER)");
     // A long sum would be too deep for SQLite with all of its parentheses.
-    if (expr.op == Op::add && expr.args[0]->is(Op::add) && both[0].sql.starts_with('('))
+    constexpr std::uint32_t short_chain_max = 16;
+    const bool is_sum = expr.op == Op::add || expr.op == Op::subtract;
+    const bool goes_on = is_sum && expr.height > short_chain_max && left.is_sum && left.sql == both[0].sql &&
+                         expr.args[0]->bare().kind == Kind::binary;
+    if ((goes_on || (expr.op == Op::add && expr.args[0]->is(Op::add))) && both[0].sql.starts_with('('))
         both[0].sql = both[0].sql.substr(1, both[0].sql.size() - 2);
-    return made("(" + joined(both, concat(" ", tree_.tokens[expr.token].text, " ")) + ")", type);
+    Value out = made("(" + joined(both, concat(" ", tree_.tokens[expr.token].text, " ")) + ")", type);
+    out.is_sum = is_sum;
+    return out;
 }
 
 // In a path, a step that is a number means an element of an array, or a key of an object.

@@ -54,6 +54,7 @@ struct Value {
     bool is_on_readers_clock = false;                 // in a view: known to be an instant that the reader's zone sets
     std::string as_local_time = {};  // of a `timestamp` in a view, if known: also right in an hour that a clock skips
     bool is_column_in_utc = false;   // it is a column AT TIME ZONE 'UTC'
+    bool is_sum = false;             // of two numbers, or their difference
 
     std::int32_t shown_modifier() const { return type == Type::numeric ? modifier : -1; }
 };
