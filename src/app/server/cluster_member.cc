@@ -463,7 +463,8 @@ void ClusterMember::set_up(shard::LocalShardOptions& options, bool may_repair) {
                 if (shard != nullptr &&
                     cluster::may_leave_for_copy(address(), peers_->seen(), shard->raft().view()->latest))
                     interrupt(Interruption::Kind::healing, why);
-            }};
+            },
+        .name = settings_.node_id};
     if (!may_repair) options.replication->damaged = nullptr;
 }
 

@@ -227,10 +227,14 @@ Status Node::open_directory(Opening& opening) {
     catalog_ = catalog::LocalCatalog::make(settings.undeclared_streams);
     catalog_->set_clock(clock_);
     catalog_->set_retain_setting(settings.default_retain_ms);
-    catalog_->set_fault_finder([this, sources = std::make_shared<connect::SourceFaults>()](
-                                   const catalog::CatalogSnapshot& present) {
-        return sources->find(present, settings_.now()->settings.alerts.lag_ms, current_log(catalog_->home().logs()));
-    });
+    catalog_->set_fault_finder(
+        [this, sources = std::make_shared<connect::SourceFaults>()](const catalog::CatalogSnapshot& present) {
+            const auto loaded = settings_.now();
+            const Settings& now = loaded->settings;
+            catalog::Findings found = sources->find(present, now.alerts.lag_ms, current_log(catalog_->home().logs()));
+            if (now.is_clustered()) catalog::add_rows_of_other_nodes(present, now.node_id, found.faults);
+            return found;
+        });
     if (settings.is_clustered()) {
         opening.answer_with("this node is starting", clock_);
         Starting told = opening.starting;

@@ -196,9 +196,10 @@ class Applier {
         // Asked until the write-ahead log has no file left that it had at the first call with this index.
         // `is_urgent`: even if nodes that are away will need a copy for it.
         std::function<bool(LogIndex, bool is_urgent)> clear_log = {};
-        // A flow waits until this many bytes are free (flows/disk_waits.cc). Sleeps a moment. Null: no flow waits.
+        // A flow waits until this many bytes are free (flows/disk_waits.cc). Sleeps a moment, unless that is 0.
+        // Null: no flow waits.
         std::function<Awaited(std::uint64_t wanted_bytes)> await_room = {};
-        // A leader proposes it even before recovered(), and then with this append time. Others ignore it.
+        // A leader proposes it even before recovered(), and then with this append time, if its format allows.
         std::function<void(const log::StopFlow&, std::int64_t append_ms)> flow_must_stop = {};
     };
 

@@ -49,7 +49,7 @@ Status QueuedEnds::read(os::Disk& disk, const std::string& wal_dir, const std::d
         last_append_ms = std::max(last_append_ms, decoded.append_time_ms);
         for (const log::Section& section : decoded.sections) {
             if (const auto* stop = std::get_if<log::StopFlow>(&section))
-                all.push_back({Kind::stop, stop->flow, entry.index});
+                all.push_back({Kind::stop, stop->flow, entry.index, stop->from});
             may_be_protected = may_be_protected || may_protect(section);
             if (may_be_protected) continue;
             if (const auto* drop = std::get_if<log::DropView>(&section))

@@ -22,6 +22,7 @@ struct QueuedEnd {
     Kind kind = Kind::stop;
     ObjectId id;
     LogIndex index;
+    LogIndex from = {};  // of a stop: see log::StopFlow
 };
 
 struct QueuedEnds {

@@ -233,7 +233,7 @@ class Applier::Sections {
     }
 
     Status operator()(const log::StopFlow& stop) {
-        if (View* view = find_view(stop.flow)) TRY(self_.flows_->stop_for_disk(*view));
+        if (View* view = find_view(stop.flow)) TRY(self_.flows_->stop_for_disk(*view, stop.node));
         return answer({});
     }
 

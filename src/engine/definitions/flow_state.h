@@ -18,6 +18,8 @@ struct FlowState {
     // Only the checkpoint has these, from format 6 on.
     std::int64_t stopped_ms = 0;  // the append time at which it stopped; 0: unknown
     bool has_no_rows = false;     // a view that stopped before its first build had ended
+    // If it has stopped for the disk, each node of a cluster has got to another point. Only this one shows its rows.
+    std::string shown_by = {};
 
     static FlowState live() { return {Phase::live}; }
     static FlowState building() { return {Phase::building}; }

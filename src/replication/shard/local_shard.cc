@@ -265,6 +265,7 @@ class Shard final : public LocalShard {
     Status run_apply();
     Status take_apply_messages(bool may_look_ahead);
     apply::Awaited await_room(std::uint64_t wanted_bytes);
+    void stop_flow(log::StopFlow stop, std::int64_t append_ms);
     bool is_awaited() const { return awaited_ > visible().value; }
     Result<std::int64_t> settle_rows(bool is_drained);
     void checkpoint_thread();
@@ -634,11 +635,7 @@ apply::Applier::Outputs Shard::applier_outputs(
         });
     };
     out.await_room = [this](std::uint64_t wanted_bytes) { return await_room(wanted_bytes); };
-    out.flow_must_stop = [this](const log::StopFlow& stop, std::int64_t append_ms) {
-        replica::message::Control control = replica::control_of(stop, /*alone=*/true);
-        control.early_append_ms = append_ms;
-        tell_admission(std::move(control));
-    };
+    out.flow_must_stop = [this](const log::StopFlow& stop, std::int64_t append_ms) { stop_flow(stop, append_ms); };
     out.clear_log = [this](LogIndex purge, bool is_urgent) { return clear_log(purge, is_urgent); };
     out.repair_run = [this](apply::RepairJob&& job) {
         repair_thread_ = os::start_thread("weir-repair", [this, job = std::move(job)] {
@@ -964,13 +961,30 @@ void Shard::fail(const char* what, const Error& error) {
 
 // In the midst of an entry, applier_ cannot take other messages, so they wait for run_apply().
 apply::Awaited Shard::await_room(std::uint64_t wanted_bytes) {
-    flusher_->want_disk_space(wanted_bytes);
-    waits_for_disk_space_ = true;
-    (void)os::Progress().wait_for(1, std::chrono::milliseconds(100));
+    if (wanted_bytes > 0) {
+        flusher_->want_disk_space(wanted_bytes);
+        waits_for_disk_space_ = true;
+        (void)os::Progress().wait_for(1, std::chrono::milliseconds(100));
+    }
     if (finish_) return {};
     (void)take_apply_messages(false);  // only looking ahead can fail
     const auto is_done = [](const ApplyMessage& one) { return std::holds_alternative<apply::CheckpointDone>(one); };
     return {&unapplied_, std::ranges::any_of(apply_messages_, is_done)};
+}
+
+void Shard::stop_flow(log::StopFlow stop, std::int64_t append_ms) {
+    const auto propose_early = [&](const log::Section& section) {
+        replica::message::Control control = replica::control_of(section, /*alone=*/true);
+        control.early_append_ms = append_ms;
+        tell_admission(std::move(control));
+    };
+    if (applier_->format() < since::stops_for_disk) {
+        // A single node raises the format when its replay has ended, and this one would never end.
+        if (options_.raises_format_to < since::stops_for_disk) return;
+        propose_early(log::RaiseFormat{*options_.raises_format_to});
+    }
+    if (options_.replication) stop.node = options_.replication->name;
+    propose_early(stop);
 }
 
 Status Shard::take_apply_messages(bool may_look_ahead) {

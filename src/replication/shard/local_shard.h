@@ -55,6 +55,7 @@ struct Replication {
     // For the scrub: the other nodes that serve now; and that only a copy can heal this node, until that begins.
     std::function<std::vector<AskSender>()> senders = nullptr;
     std::function<void(const std::string& why)> needs_copy = nullptr;
+    std::string name = {};  // of this node
 };
 
 struct LocalShardOptions {

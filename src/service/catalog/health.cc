@@ -32,6 +32,15 @@ std::string oversized_reason(const std::string& view, const apply::OversizedColu
                   "DELETE those groups' data, or replace the view with one that has smaller groups");
 }
 
+Fault stopped_flow(const apply::ViewDefinition& flow) {
+    return {
+        .relation = flow.name,
+        .health = Health::stopped,
+        .since_ms = flow.state.stopped_ms,
+        .why = concat("the ", apply::flow_kind_name(flow.kind), ' ', flow.name, " has stopped: ", flow.state.reason),
+        .has_no_rows = flow.state.has_no_rows};
+}
+
 // Adds the faults that a relation's own definition shows.
 void own_faults(const apply::Definitions& present, std::vector<Fault>& faults) {
     for (const auto& [name, flow] : present.views) {
@@ -39,12 +48,8 @@ void own_faults(const apply::Definitions& present, std::vector<Fault>& faults) {
             faults.push_back(
                 lost_column(name, column.name, column.since_ms, oversized_reason(name, column), Fails::deletes));
         if (!flow->state.is_stopped()) continue;
-        faults.push_back(
-            {.relation = name,
-             .health = Health::stopped,
-             .since_ms = flow->state.stopped_ms,
-             .why = concat("the ", apply::flow_kind_name(flow->kind), ' ', name, " has stopped: ", flow->state.reason),
-             .has_no_rows = flow->state.has_no_rows});
+        faults.push_back(stopped_flow(*flow));
+        if (flow->state.has_no_rows) faults.back().why += ". Its first build did not end";
     }
 }
 
@@ -100,7 +105,7 @@ std::string since_text(std::int64_t since_ms) {
 }  // namespace
 
 std::string Fault::message() const {
-    if (has_no_rows) return concat(relation, " has no rows to show, because its first build did not end: ", why);
+    if (has_no_rows) return concat(relation, " has no rows to show, because ", why);
     return concat(relation, since_ms == 0 ? " is " : " has been ",
                   health == Health::stopped ? "out of date" : enum_name(health), since_text(since_ms), ", because ",
                   why);
@@ -115,6 +120,16 @@ Fault lost_column(std::string relation, std::string column, std::int64_t since_m
     Fault fault{std::move(relation), Health::incomplete, since_ms, std::move(why), std::move(column)};
     fault.fails = fails;
     return fault;
+}
+
+void add_rows_of_other_nodes(const apply::Definitions& present, std::string_view own_node, std::vector<Fault>& faults) {
+    for (const auto& [name, flow] : present.views) {
+        const apply::FlowState& state = flow->state;
+        if (state.shown_by.empty() || state.shown_by == own_node || state.has_no_rows) continue;
+        Fault& fault = faults.emplace_back(stopped_flow(*flow));
+        append_all(fault.why, ". Each node has got to another point, so only node ", state.shown_by, " shows its rows");
+        fault.has_no_rows = true;
+    }
 }
 
 std::uint8_t packed_health(const Fault& fault, Format format) {

@@ -50,7 +50,7 @@ struct Fault {
     std::string why = {};       // follows "because", and says what to do: "the mirror orders has stopped: ..."
     std::string column = {};    // only readers of this column are affected; empty: all readers
     std::string origin = {};    // the relation upstream that it comes from; empty: this one
-    bool has_no_rows = false;   // a view that stopped before its first build had ended
+    bool has_no_rows = false;   // a view that stopped in its first build, or a flow that another node shows
     bool is_copying = false;    // a source has not copied all of it yet. Other shards are not told
     bool is_expected = false;   // nobody has to act, so HealthReport::count() leaves it out
     Fails fails = Fails::all;
@@ -90,6 +90,9 @@ struct Findings {
     std::vector<Fault> faults = {};
     std::vector<Link> links = {};
 };
+
+// Adds a fault for each stopped flow whose rows only another node of the cluster shows.
+void add_rows_of_other_nodes(const apply::Definitions& present, std::string_view own_node, std::vector<Fault>& faults);
 
 class SchemaFaults;
 

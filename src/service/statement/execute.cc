@@ -3,6 +3,7 @@
 #include "base/reason.h"
 #include "binder/tokens.h"
 #include "catalog/pasts.h"
+#include "os/progress.h"
 #include "query/stored_tables.h"
 #include "query/tables.h"
 #include "statement/customers.h"
@@ -125,6 +126,13 @@ Status check_names_current(const Run& run, const sql::Statement& statement) {
                  "this node has a backlog of events to apply, or has no leader; nothing was changed: send it again"};
 }
 
+// A replay that waits for disk space goes on when the leader has stopped its flow, and the log has advised this DROP.
+void await_replay(const Context& context) {
+    constexpr std::chrono::milliseconds pause{20}, wait_max{15'000};
+    for (auto left = wait_max; left.count() > 0 && !context.stopping && !context.catalog.home().ready(); left -= pause)
+        (void)os::Progress().wait_for(1, pause);
+}
+
 // Nothing: the statement runs here.
 std::optional<Outcome> check_shard(const Run& run, const sql::Statement& statement) {
     if (!run.request.may_pass || !cluster::is_sharded(run.context.shards)) return std::nullopt;
@@ -220,6 +228,7 @@ Outcome execute(const Context& context, const auth::Caller& caller, const Reques
     const Run run{
         .context = context, .caller = caller, .request = own ? *own : request, .sink = sink, .table = request.table};
     if (auto refused = check_role(run, parsed)) return std::move(*refused);
+    if (std::holds_alternative<sql::DropObject>(parsed)) await_replay(context);
     const Result<std::optional<ExpandedQuery>> copies = copy_plain_views(run, request.text, parsed);
     if (!copies) return with_refresh_advice(context, caller, request.text, copies.error());
     if (auto elsewhere = check_shard(run, parsed)) return std::move(*elsewhere);

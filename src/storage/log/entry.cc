@@ -258,7 +258,7 @@ struct SectionFields {
         refuse_if(!s.closes_all, "an entry of a flush has a flag that is not set");
     }
     void operator()(Of<ViewLive>& s) { wire(s.view); }
-    void operator()(Of<StopFlow>& s) { wire(s.flow); }
+    void operator()(Of<StopFlow>& s) { wire(s.flow, s.from, s.node); }
     void operator()(Of<ObjectPut>& s) {
         if (type == save_query_type) return wire(s.name, s.body[0], s.body[1]);
         if (type == claimed_object_put_type) wire(s.claim_epoch);

@@ -189,6 +189,8 @@ struct ViewLive {
 // The leader's disk has no room for what this flow makes. It stops, with the flows behind it. Needs format 11.
 struct StopFlow {
     ObjectId flow;
+    LogIndex from = {};     // the entry in which it waits
+    std::string node = {};  // that leader's name; empty: it is alone
 };
 
 // The leader's clock followed a wall clock that was far ahead. What was appended before is younger than append times

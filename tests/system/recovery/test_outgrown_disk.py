@@ -54,7 +54,7 @@ def node_with(*statements: str, disk: str = DISK, **options: Any) -> Iterator[An
 
 
 def test_outgrown_disk_stops_the_view_and_its_readers_but_no_other_flow() -> None:
-    """rule: a flow stops, and never the node: senders and other views go on, also after a restart"""
+    """rule: a flow stops, and never the node: senders and other views go on, also after a crash"""
     with node_with(HOPPING, "CREATE MATERIALIZED VIEW behind AS SELECT count(*) AS n FROM v",
                    "CREATE MATERIALIZED VIEW beside AS SELECT count(*) AS n FROM visits", disk="380m") as server:
         send_visits(server)
@@ -64,8 +64,9 @@ def test_outgrown_disk_stops_the_view_and_its_readers_but_no_other_flow() -> Non
             assert has_stopped(server, "behind", "v, which it reads, has stopped")
             assert server.sql("SELECT n FROM beside") == [[EVENTS]]
             assert server.sql_answer("SELECT count(*) FROM v")[0] != 200
-            server.stop()
+            server.kill()
             server.start()
+        check_goes_on(server)
         server.sql("DROP VIEW v CASCADE")
 
 
@@ -80,6 +81,29 @@ def test_outgrown_disk_stops_the_flow_in_the_replay_after_a_crash(flow: str) -> 
         wait_for(lambda: has_stopped(server, "v"), "a stopped flow")
         server.sql("DROP VIEW v" if flow == HOPPING else "DROP STREAM v")
         check_goes_on(server)
+
+
+class Replaying(Server):
+    """Its start returns when the port is open."""
+
+    def is_up(self, log: str) -> bool:
+        return "/v1/streams" in log
+
+
+@pytest.mark.costly
+@pytest.mark.parametrize("holds_format", ["false", "true"], ids=["newest", "upgraded"])
+def test_outgrown_disk_takes_a_drop_while_the_replay_waits(holds_format: str) -> None:
+    with small_disk(DISK) as point:
+        with Server(data=point, env={"WEIR_STORAGE_HOLD_FORMAT": holds_format}) as server:
+            server.sql(STREAM)
+            server.sql(f"CREATE STREAM v AS {EACH}")
+            wait_live(server, "v")
+            send_visits(server)
+            wait_until_flow_waits(server)
+            server.kill()
+        with Replaying(data=point) as server:
+            server.sql("DROP STREAM v")
+            check_goes_on(server)
 
 
 @pytest.mark.costly
@@ -118,6 +142,13 @@ def test_outgrown_disk_stops_the_view_on_three_nodes_that_all_restart() -> None:
         for node in cluster.nodes:
             wait_for(lambda: has_stopped(node, "v"), "a stopped view")  # noqa: B023
             check_goes_on(node)
+        for _ in range(2):
+            answers = {node.name: node.sql_answer("SELECT count(*) FROM v ALLOW STALE") for node in cluster.nodes}
+            [shows] = [name for name, (status, _, _) in answers.items() if status == 200]
+            assert sum(f"only node {shows} shows its rows" in body.decode() for _, _, body in answers.values()) == 2
+            for node in cluster.nodes:
+                node.stop()
+            cluster.start()
         leader.sql("DROP VIEW v")
         assert cluster.same_rows("SELECT count(*) FROM sys.views") == [[0]]
 

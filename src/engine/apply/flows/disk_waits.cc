@@ -6,12 +6,13 @@
 // If no room appears, the leader proposes StopFlow. That entry comes behind the one that waits, as a user's DROP does.
 // So a node that waits looks ahead for either, and then skips the flow and those behind it up to that entry.
 //
-// Each node keeps the results that it had got to, so those of such a stopped flow can differ between nodes.
+// A replay that finds the StopFlow in the log skips at once, because the disk may still hold the first attempt.
+//
+// Each node keeps the results that it had got to, so only the leader that has stopped a flow shows them.
 #include "apply/disk_space.h"
 #include "apply/flows/flows.h"
 #include "apply/queued_drops.h"
 #include "base/check.h"
-#include "base/format_rules.h"
 #include "binder/tokens.h"
 #include "obs/log.h"
 #include "planner/protection.h"
@@ -54,7 +55,29 @@ Status Applier::Flows::grow(View& view, std::uint64_t bytes) {
     }
     // Admission leaves room for one copy of the events in a derived stream.
     const std::uint64_t admitted = (view.output != nullptr ? 2 : DiskSpace::admitted_growth) * turn_event_bytes_;
-    return growth.bytes <= std::max(admitted, waiting_growth_min) ? Status() : wait_for_room(view, bytes);
+    if (growth.bytes <= std::max(admitted, waiting_growth_min)) return {};
+    if (!self_.recovered()) TRY(skip_if_stopped_later(view));
+    return view.is_skipped ? Status() : wait_for_room(view, bytes);
+}
+
+Status Applier::Flows::skip_if_stopped_later(View& view) {
+    const Awaited awaited = self_.outputs_.await_room(0);
+    if (awaited.queue == nullptr) return {};
+    replayed_ends_.read_through = std::max(replayed_ends_.read_through, self_.applied());
+    TRY(replayed_ends_.read(self_.disk_, self_.options_.wal_dir, *awaited.queue));
+    for (const QueuedEnd& end : replayed_ends_.all) {
+        if (end.kind == QueuedEnd::Kind::stop && end.from <= self_.applied() && self_.applied() < end.index &&
+            is_ended_by(view, std::span(&end, 1)))
+            skip(view, end.index);
+    }
+    return {};
+}
+
+void Applier::Flows::skip(View& view, LogIndex through) {
+    CHECK(through > self_.applied());
+    skips_through_ = std::max(skips_through_, through);
+    for (View* skipped : with_flows_behind(view))
+        skipped->is_skipped = true;
 }
 
 // What the open transaction has added to view.db since the first call in it. SQLite's log has most of that, and the
@@ -109,17 +132,13 @@ Status Applier::Flows::wait_for_room(View& view, std::uint64_t next_bytes) {
         TRY(ends.read(self_.disk_, self_.options_.wal_dir, *awaited.queue));
         for (std::size_t count = 1; count <= ends.all.size(); ++count) {
             if (!is_ended_by(view, std::span(ends.all).first(count))) continue;
-            CHECK(ends.all[count - 1].index > self_.applied());
-            skips_through_ = std::max(skips_through_, ends.all[count - 1].index);
-            for (View* skipped : with_flows_behind(view))
-                skipped->is_skipped = true;
+            skip(view, ends.all[count - 1].index);
             return {};
         }
         const std::int64_t now_us = self_.clock_.monotonic_us();
         if (now_us < stop_at_us || (is_storing && now_us < began_us + stop_despite_checkpoint_us)) continue;
         stop_at_us = now_us + stop_after_us;
-        if (!is_filled_by_others && self_.format() >= since::stops_for_disk)
-            self_.outputs_.flow_must_stop({view.id}, ends.last_append_ms);
+        if (!is_filled_by_others) self_.outputs_.flow_must_stop({view.id, self_.applied()}, ends.last_append_ms);
     }
 }
 
@@ -165,7 +184,7 @@ std::vector<Applier::View*> Applier::Flows::with_flows_behind(View& view) {
 }
 
 // A node that got further may have stopped some of these flows for a limit, so each gets its reason anew.
-Status Applier::Flows::stop_for_disk(View& view) {
+Status Applier::Flows::stop_for_disk(View& view, const std::string& leader) {
     const std::vector<View*> all = with_flows_behind(view);
     for (View* flow : all) {
         const std::string advice = flow->output != nullptr ? "drop it, and create it again"
@@ -179,6 +198,8 @@ Status Applier::Flows::stop_for_disk(View& view) {
             self_.stop_view(*flow, stopped_source_reason(**source));
         else
             self_.stop_view(*flow, concat(stopped_source_reason(view), ". Once that runs again, ", advice));
+        flow->state.shown_by = leader;
+        self_.tell_view(*flow);
         // A row view cannot wait while it fills its state, and a stopped one never reads that again.
         if (flow->rows && !flow->build && !self_.has_disk_space()) TRY(open_in_place(*flow, TRY(plan_again(*flow))));
         if (flow->output != nullptr && !self_.writes_rows()) stopped_in_replay_.insert(flow->id);
@@ -198,6 +219,7 @@ void Applier::Flows::end_skips() {
 
 // A replay may have begun to skip a derived stream at another event than the process before, whose ends view.db has.
 void Applier::Flows::end_replay() {
+    replayed_ends_ = {};
     for (const ObjectId id : std::exchange(stopped_in_replay_, {})) {
         const auto found = self_.streams_.find(id);
         if (found == self_.streams_.end()) continue;

@@ -21,6 +21,7 @@
 
 #include "apply/applier.h"
 #include "apply/detail/state.h"
+#include "apply/queued_drops.h"
 #include "definitions/registry.h"
 #include "durable/stored_events.h"
 #include "flow/omissions.h"
@@ -42,7 +43,6 @@
 
 namespace weir::apply {
 
-struct QueuedEnd;
 struct RefreshState;
 
 class Applier::Flows {
@@ -155,7 +155,7 @@ class Applier::Flows {
     // ---- disk_waits.cc. Errors end the process.
 
     void begin_growth(std::uint64_t event_bytes);  // of an entry, or of one that a build reads
-    Status stop_for_disk(View& view);
+    Status stop_for_disk(View& view, const std::string& leader);
     bool skips() const { return skips_through_.value != 0; }  // no checkpoint may have a skipped flow
     void end_skips();                                         // after each entry
     void end_replay();
@@ -373,6 +373,8 @@ class Applier::Flows {
     Status grow(View& view, std::uint64_t bytes);
     Result<std::uint64_t> uncommitted_bytes();
     Status wait_for_room(View& view, std::uint64_t next_bytes);
+    Status skip_if_stopped_later(View& view);
+    void skip(View& view, LogIndex through);
     bool is_ended_by(const View& view, std::span<const QueuedEnd> ends) const;
     static std::vector<View*> with_flows_behind(View& view);
     Status keep_late(View& view, std::string_view batch);
@@ -397,6 +399,7 @@ class Applier::Flows {
     std::uint64_t measured_commit_ = 0, committed_bytes_ = 0;  // see uncommitted_bytes()
     LogIndex skips_through_;                // the entry that ends the last of the skipped flows; 0: there are none
     std::set<ObjectId> stopped_in_replay_;  // by StopFlow
+    QueuedEnds replayed_ends_;
     bool build_is_behind_ = false;
     bool busy_ = false;  // an entry was applied since the last slice of a build
 };

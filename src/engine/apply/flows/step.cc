@@ -330,23 +330,28 @@ Status Applier::Flows::derive(View& view, Entry& entry) {
         entry.append_ms, [&output](PartitionNo partition) { return output.partition(partition).end_offset(); },
         [&](DerivedBatch&& derived) -> Status {
             TRY(grow(view, derived.bytes.size()));
-            return view.is_skipped ? Status() : append_derived(output, entry, std::move(derived), written);
+            if (!view.is_skipped) return append_derived(output, entry, std::move(derived), written);
+            // The error ends work whose results nobody takes. A flow with state must keep that whole.
+            return view.waiting ? Status() : Error{Errc::cancelled, "the flow is skipped"};
         });
+    const auto unless_skipped = [&view](Status status) {
+        return !status && view.is_skipped && status.error().code == Errc::cancelled ? Status() : status;
+    };
     const bool is_traced = !view.waiting && self_.format() >= since::retractions;
     for (std::size_t i = 0; i < view.inputs.size(); i++) {
         TRY(read(*view.inputs[i], entry, view, true,
                  [&](const stream::PartitionRows& rows, std::span<const record::Record> records) {
                      if (view.is_skipped) return Status();
                      if (is_traced) log.read_from(view.inputs[i]->def->id, rows.partition);
-                     return view.deriver->process({i, rows, records}, log, view.history.counts);
+                     return unless_skipped(view.deriver->process({i, rows, records}, log, view.history.counts));
                  }));
     }
-    if (Status ended = view.deriver->end_entry(log, view.history.counts); !ended) {
+    if (Status ended = unless_skipped(view.deriver->end_entry(log, view.history.counts)); !ended) {
         if (ended.error().code != Errc::too_large) return ended;
         view.history.stopped = entry.index;
         self_.stop_view(view, ended.error().detail);
     }
-    TRY(log.end_batches());
+    if (!view.is_skipped) TRY(unless_skipped(log.end_batches()));
     if (view.waiting && view.first_ms == INT64_MAX) view.first_ms = entry.append_ms;
     if (!view.deriver->excess().empty() && !std::exchange(view.is_at_limit, true)) {
         obs::log(obs::Level::warning, "view_at_limit",

@@ -196,7 +196,7 @@ Status Tails::begin_view(Tail& tail, const Subscribe& subscribe) {
     if (!view) return catalog::no_view(*snapshot, tail.name);
     const sql::StreamScope& scope = client_of(tail).open.streams;
     TRY(apply::check_customer_rows(*parts_.catalog.snapshot(), scope, view->name));
-    if (const catalog::HealthReport::Ptr health = parts_.catalog.health(); view->state.has_no_rows)
+    if (const catalog::HealthReport::Ptr health = parts_.catalog.health(); health->worst_of(view->name).has_no_rows)
         return Error{Errc::conflict,
                      message_of(health->shown_to(scope, health->worst_of(view->name)), client_of(tail).open)};
     shard::Handle* port = &parts_.catalog.home();
