@@ -98,9 +98,9 @@ Checked<pgsql::Translation> Session::translate_change(const Prepared& prepared,
         TRY(located(check_definition_syntax(whole), whole.text, prepared.text_character));
         return located<pgsql::Translation>(*translation.error, whole.text, prepared.text_character);
     }
-    if (command.tag.starts_with("CREATE") || command.tag == "ALTER TABLE") {
+    if (command.tag.starts_with("CREATE") || command.declares_columns()) {
         const Job job = TRY(begin_job());
-        text = engine_->own_text(job, command);
+        text = engine_->own_text(job, command, true, &translation.notices);
     } else if (command.is_translated || command.added_columns) {
         // A simple query is translated again each time that it changes threads.
         const Job job = TRY(engine_ == nullptr && command.changes_rows() ? begin_write(command) : begin_job());

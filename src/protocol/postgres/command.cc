@@ -170,6 +170,11 @@ class CommandParser {
             if (in_.take("materialized")) command_.tag += " MATERIALIZED";
             command_.tag += ' ' + upper_ascii(in_.next());
         }
+        if (Words name = in_; command_.declares_columns()) {
+            while (name.take_any({"if", "not", "exists"})) {
+            }
+            command_.table = name.next();
+        }
         command_.definition = pgsql::definition_in(command_.text);
         if (command_.tag == "ALTER MATERIALIZED VIEW")
             if (const auto parsed = sql::parse(command_.text))
@@ -178,8 +183,7 @@ class CommandParser {
                     command_.added_columns = *alter;
         for (; !in_.at_end(); in_.next()) {
             command_.has_subquery |= in_.is("select");
-            if ((command_.tag.ends_with(" TABLE") || command_.tag.ends_with(" STREAM")) && !command_.has_subquery &&
-                is_at_timestamp_without_precision())
+            if (command_.declares_columns() && !command_.has_subquery && is_at_timestamp_without_precision())
                 command_.loses_microseconds = true;
         }
         return {};
@@ -191,12 +195,12 @@ class CommandParser {
         return ahead.take(first) && ahead.is(second);
     }
 
-    // In PostgreSQL, such a type has microseconds. A stream's plain TIMESTAMP is our own spelling.
+    // In PostgreSQL, such a type has microseconds.
     bool is_at_timestamp_without_precision() const {
         Words ahead = in_;
         if (ahead.take("timestamptz")) return !ahead.is("(");
         if (!ahead.take("timestamp") || ahead.is("(")) return false;
-        return ahead.is_any({"with", "without"}) || (command_.tag.ends_with(" TABLE") && is_at_plain_timestamp());
+        return ahead.is_any({"with", "without"}) || is_at_plain_timestamp();
     }
 
     // Returns whether the next words are the type TIMESTAMP, and not TIMESTAMP WITH TIME ZONE or a column of that name.
@@ -597,22 +601,32 @@ std::optional<std::size_t> end_of_nullable_default(Words& in, bool includes_set)
     return is_excluded ? std::nullopt : end;
 }
 
-// Moves to the type of a column, or of the column that an action of ALTER TABLE adds or changes.
-void skip_to_type(Words& in, bool is_action) {
+// Moves to the type of a column, or of the column that an action of ALTER TABLE adds or changes. Returns its name.
+std::string skip_to_type(Words& in, bool is_action) {
     const bool alters = is_action && in.take("alter");
-    if (is_action && !alters && !in.take("add")) return;
+    if (is_action && !alters && !in.take("add")) return {};
     if (is_action) in.take("column");
     if (is_action && in.take("if") && in.take("not")) in.take("exists");
-    in.next();
+    std::string name = in.next();
     if (alters && (!in.take("set") || in.take("data"))) in.take("type");
+    return name;
+}
+
+std::string event_time_in(Words in) {
+    for (; !in.at_end(); in.next())
+        if (Words ahead = in; ahead.take("event") && ahead.take("time") && ahead.is_name()) return ahead.next();
+    return {};
 }
 
 // Moves past TIMESTAMP [(n)] [WITHOUT TIME ZONE]. False also if our own words say how the column reads times.
-bool take_local_timestamp(Words& in) {
+bool take_local_timestamp(Words& in, bool& says_without_zone) {
     if (!in.take("timestamp")) return false;
     if (in.is("(")) skip_group(in);
-    if (in.take("without") && in.take("time")) in.take("zone");
-    return !in.is_any({"with", "exact", "local", "format", "zone"});
+    says_without_zone = in.take("without") && in.take("time") && in.take("zone");
+    for (Words rest = in; !rest.at_end() && !rest.is_any({",", ")"}); skip_group(rest))
+        if (Words from = rest; rest.is_any({"format", "zone"}) || (from.take("from") && from.is("timestamp")))
+            return false;
+    return !in.is_any({"with", "exact", "local"});
 }
 
 // Puts spaces in the place of the cast in DEFAULT 'new'::text, which is how PostgreSQL's tools write a constant.
@@ -631,9 +645,11 @@ void blank_out_default_casts(std::string& statement) {
 
 }  // namespace
 
-std::string with_column_clauses(const Command& command, bool set_if_absent, bool adds_local) {
+std::string with_column_clauses(const Command& command, const ColumnClauses& clauses,
+                                std::vector<std::string>* notices) {
     Words in(command.text);
-    const bool has_actions = in.take("alter") && in.take("table");
+    const std::string event_time = event_time_in(in);
+    const bool has_actions = in.take("alter") && in.take_any({"table", "stream"});
     if (has_actions) {
         if (in.take("if")) in.take("exists");
         in.next();
@@ -649,14 +665,23 @@ std::string with_column_clauses(const Command& command, bool set_if_absent, bool
     };
     do {
         Words type = in;
-        skip_to_type(type, has_actions);
+        const std::string name = skip_to_type(type, has_actions);
+        const pgsql::Column* const stored = sql::find_named(clauses.stored, name, &pgsql::Column::name);
         const bool is_small = type.take_any({"smallint", "int2"});
-        if ((is_small || type.take_any({"integer", "int", "int4"})) && !type.is_any({"bits", "("}))
-            insert(type.position(), is_small ? "BITS 16" : "BITS 32");
-        else if (adds_local && take_local_timestamp(type))
-            insert(type.position(), "LOCAL");
-        const std::optional<std::size_t> end = end_of_nullable_default(in, set_if_absent);
-        if (end && *end >= copied) insert(*end, "IF ABSENT");
+        if ((is_small || type.take_any({"integer", "int", "int4"})) && !type.is_any({"bits", "("})) {
+            if (has_actions || stored == nullptr || stored->type != pgsql::Type::int8)
+                insert(type.position(), is_small ? "BITS 16" : "BITS 32");
+        } else if (bool says_so = false; clauses.adds_local && take_local_timestamp(type, says_so)) {
+            const bool is_instant =
+                sql::same_word(name, event_time) || (stored != nullptr && stored->type == pgsql::Type::timestamptz);
+            if (says_so || !is_instant)
+                insert(type.position(), "LOCAL");
+            else if (notices != nullptr)
+                notices->push_back(concat("column ", name, stored != nullptr ? " stays" : ", as the EVENT TIME, is",
+                                          " a timestamptz. For a time without a zone, write TIMESTAMP LOCAL"));
+        }
+        const std::optional<std::size_t> end = end_of_nullable_default(in, clauses.set_if_absent);
+        if (clauses.adds_if_absent && end && *end >= copied) insert(*end, "IF ABSENT");
     } while (in.take(","));
     return text + command.text.substr(copied);
 }

@@ -72,7 +72,7 @@ struct Command {
     pgsql::Outline change = {};
     std::optional<CopyOptions> copy = std::nullopt;
 
-    std::string table = {};                 // of COPY FROM and CREATE INDEX
+    std::string table = {};                 // of COPY FROM, CREATE INDEX, and what declares columns
     std::vector<std::string> columns = {};  // of COPY FROM; none: all
 
     // Of SET and BEGIN. No value: the default. SET without any is RESET ALL.
@@ -86,6 +86,10 @@ struct Command {
     bool is_for_update() const { return change.verb == pgsql::Outline::Verb::select; }
     bool is_truncate() const { return change.verb == pgsql::Outline::Verb::truncate; }
     bool changes_rows() const { return is_insert() || tag == "UPDATE" || tag == "DELETE"; }
+    bool declares_columns() const {
+        return (tag.starts_with("CREATE") || tag.starts_with("ALTER")) &&
+               (tag.ends_with(" TABLE") || tag.ends_with(" STREAM"));
+    }
     bool has_only_values() const { return change.has_values && !change.reads_others; }
     bool has_query() const { return kind == Kind::query || kind == Kind::copy || kind == Kind::declare; }
 };
@@ -95,10 +99,16 @@ std::size_t statement_size(std::string_view script);
 bool is_blank(std::string_view script);  // it has only white space, comments and semicolons
 Checked<Command> parse_command(std::string_view statement);
 
-// Adds what the columns of a CREATE or ALTER TABLE need to mean what they mean in PostgreSQL: the ranges of `integer`
-// and `smallint`, IF ABSENT, and with `adds_local` the LOCAL of a `timestamp`. With `set_if_absent`, SET DEFAULT gets
-// IF ABSENT too, just as a new column's DEFAULT.
-std::string with_column_clauses(const Command& command, bool set_if_absent, bool adds_local);
+struct ColumnClauses {
+    bool adds_local = false;
+    bool adds_if_absent = false, set_if_absent = false;  // to the DEFAULT of a new column; also to SET DEFAULT
+    std::vector<pgsql::Column> stored = {};              // a bare `timestamp` or `integer` leaves these as they are
+};
+// Adds what the columns of a stream or table need to mean what they mean in PostgreSQL: the ranges of `integer` and
+// `smallint`, the LOCAL of a `timestamp`, and IF ABSENT. An EVENT TIME stays an instant, because windows and retention
+// compare it with the server's clock. `notices` may be null.
+std::string with_column_clauses(const Command& command, const ColumnClauses& clauses,
+                                std::vector<std::string>* notices);
 // Puts blanks in the place of `public.` before each table of a query with our meaning for which `is_ours` says true.
 std::string without_public(std::string statement, const std::function<bool(const std::string&)>& is_ours);
 

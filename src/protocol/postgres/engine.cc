@@ -335,15 +335,20 @@ Checked<pgsql::Relation> Engine::relation(const Job& job, std::string_view name)
     return described;
 }
 
-std::string Engine::own_text(const Job& job, const Command& command, bool set_if_absent) {
+std::string Engine::own_text(const Job& job, const Command& command, bool set_if_absent,
+                             std::vector<std::string>* notices) {
     const bool defines_query = command.tag == "CREATE VIEW" || (command.tag.starts_with("CREATE") &&
                                                                 command.tag != "CREATE SOURCE" && command.has_subquery);
-    // CREATE OR REPLACE is our own statement, and cannot add IF ABSENT to a table's columns.
-    const bool adds_columns =
-        command.tag == "ALTER TABLE" || (command.tag == "CREATE TABLE" && !command.is_destructive);
-    if (adds_columns && !defines_query)
-        return with_column_clauses(command, set_if_absent,
-                                   context_.catalog.snapshot()->format >= since::local_timestamps);
+    if (command.declares_columns() && !defines_query) {
+        // CREATE OR REPLACE is our own statement, and cannot add IF ABSENT to a table's columns.
+        ColumnClauses clauses{.adds_local = context_.catalog.snapshot()->format >= since::local_timestamps,
+                              .adds_if_absent = command.tag == "ALTER TABLE" ||
+                                                (command.tag == "CREATE TABLE" && !command.is_destructive),
+                              .set_if_absent = set_if_absent};
+        if (command.is_destructive && command.tag != "ALTER TABLE")
+            if (auto stored = relation(job, command.table)) clauses.stored = std::move(stored.value().columns);
+        return with_column_clauses(command, clauses, notices);
+    }
     if (!defines_query) return command.text;
     return without_public(
         command.text, [&](const std::string& name) { return relation(job, name) && !relation(job, "public." + name); });

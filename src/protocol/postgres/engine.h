@@ -73,8 +73,9 @@ class Engine {
                                           std::span<const pgsql::Parameter> parameters,
                                           const std::function<bool(std::string_view)>& is_hidden = {});
     // Returns the text of one of our own statements. In the query of a CREATE, public.t becomes t, unless a relation
-    // has the former name. `set_if_absent` is as in with_column_clauses().
-    std::string own_text(const Job& job, const Command& command, bool set_if_absent = true);
+    // has the former name. The last two are for with_column_clauses().
+    std::string own_text(const Job& job, const Command& command, bool set_if_absent = true,
+                         std::vector<std::string>* notices = nullptr);
     // A quick engine gives up after a second, with an empty problem. `held` is as in statement::held_table().
     Checked<Answer> run_query(const Job& job, const std::string& text, const pgsql::Translation& translation,
                               const std::string& time_zone, std::span<const statement::HeldRows* const> held = {});

@@ -1,11 +1,18 @@
 #include "adapters/database_rows.h"
 
+#include "base/concat.h"
 #include "base/encodings.h"
+#include "base/format_rules.h"
 #include "record/json_string.h"
 
 #include <utility>
 
 namespace weir::adapters {
+
+std::string MirrorForm::declared_type(Format created_in) const {
+    if (created_in < since::local_timestamps) return type;
+    return integer_bits != 0 ? concat(type, " BITS ", int{integer_bits}) : is_local ? type + " LOCAL" : type;
+}
 
 void MirrorForm::append_json(std::string& out, std::string_view cell) const {
     if (to_json) return to_json(out, cell);

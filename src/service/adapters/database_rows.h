@@ -4,6 +4,8 @@
 // An LSN is a position in the database's log, and increases with each commit. Pure functions.
 #pragma once
 
+#include "base/format.h"
+
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -22,6 +24,12 @@ struct MirrorForm {
     bool is_time = false, is_decimal = false;  // both are false for an array
     bool is_padded = false;                    // values are padded with spaces
     bool has_zero_dates = false;               // values may be invalid dates, such as 0000-00-00
+    // What PostgreSQL's clients need to see the database's own type: as in record::Column.
+    std::uint8_t integer_bits = 0;
+    bool is_local = false;
+
+    // `type` with those two, for a new column of a mirror whose source was created in this format.
+    std::string declared_type(Format created_in) const;
 
     void append_json(std::string& out, std::string_view cell) const;  // on one line
 };

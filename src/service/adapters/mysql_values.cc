@@ -514,6 +514,7 @@ std::optional<DeclaredType> declared_type(std::string_view text, bool is_mariadb
     if (type.form == Form::time) {
         const char* const mirrored = type.logged == ColumnType::date ? "DATE" : size > 3 ? "TIMESTAMP(6)" : "TIMESTAMP";
         type.mirrored = {.type = mirrored, .to_json = append_time_json, .is_time = true, .has_zero_dates = true};
+        type.mirrored.is_local = type.logged == ColumnType::datetime;
     }
     if (type.form != Form::number && type.form != Form::counted) return type;
     type.mirrored = {.type = "INTEGER", .to_json = append_number_json};

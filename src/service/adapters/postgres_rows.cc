@@ -177,7 +177,11 @@ MirrorForm mirror_form_of(const DatabaseColumn& column) {
             .is_json = type.kind == PostgresType::Kind::json,
             .is_time = type.kind == PostgresType::Kind::time && !type.is_array,
             .is_decimal = column.type_name == "numeric",
-            .is_padded = column.type_name == "bpchar"};
+            .is_padded = column.type_name == "bpchar",
+            .integer_bits = static_cast<std::uint8_t>(column.type_name == "int2"   ? 16
+                                                      : column.type_name == "int4" ? 32
+                                                                                   : 0),
+            .is_local = column.type_name == "timestamp"};
 }
 
 Status parse_wal_message(std::string_view bytes, LogMessage& message) {

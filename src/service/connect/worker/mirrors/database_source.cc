@@ -435,7 +435,7 @@ Status DatabaseSource::follow_table(Table& table, const ListedTable& listed) {
 // Returns false if the table is skipped.
 Result<bool> DatabaseSource::open_mirror(Table& table, const ListedTable& listed, const adapters::DatabaseTable& now) {
     SourceTable& state = table.at.state;
-    const FoundTable found = found_table(job_.definition.said, listed, now, true);
+    const FoundTable found = found_table(job_.definition.said, listed, now, true, job_.definition.created_in);
     std::string why = found.error;
     for (const Table& other : tables_)
         if (other.at.state.relation_id != 0 && same_text(other.at.state.relation, state.relation))

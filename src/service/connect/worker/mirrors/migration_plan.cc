@@ -305,11 +305,27 @@ class MirrorPlanner {
                           resume_source_text(table_), " FROM BEGINNING");
     }
 
+    std::string declared_type(const Pair& pair) const {
+        return pair.source.mirrored.declared_type(options_.created_in);
+    }
+
+    // Such a change converts no value. A column whose type has stayed may be older than BITS and LOCAL.
+    bool has_other_range_or_zone(const Pair& pair) const {
+        const record::Column& own = *pair.own;
+        const adapters::MirrorForm& form = pair.source.mirrored;
+        if (own.declared_type() != pair.type) return false;
+        if (own.integer_bits != 0 && (form.integer_bits == 0 || form.integer_bits > own.integer_bits)) return true;
+        return pair.old != nullptr && pair.old->type_id != 0 && pair.old->type_id != pair.source.type_id &&
+               own.is_local != form.is_local && options_.created_in >= since::local_timestamps;
+    }
+
     Status follow_type(Pair& pair) {
         if (pair.change == Pair::Change::convert_for_mask) return {};
         const record::Column& own = *pair.own;
         const bool retypes = (pair.has_new_type && own.declared_type() != pair.type) ||
                              (changes_key_ && pair.source.is_key && own.loses_digits());
+        if (!retypes && !pair.is_replaced && options_.retypes && has_other_range_or_zone(pair))
+            pair.change = Pair::Change::convert;
         if ((!retypes && !pair.is_replaced) || (is_key(&own) && !changes_key_)) return {};
         if (options_.retypes && !masks_.covers(own.path[0].name)) {
             const bool has_no_rows = changes_key_ || !table_.state.is_filled;
@@ -358,7 +374,7 @@ class MirrorPlanner {
             const std::string path = new_path(*pair);
             names.push_back(pair->source.name);
             additions.push_back(
-                concat("ADD COLUMN ", sql::quoted_if_needed(pair->name), ' ', pair->type,
+                concat("ADD COLUMN ", sql::quoted_if_needed(pair->name), ' ', declared_type(*pair),
                        path == pair->name ? "" : " FROM " + sql::quote_string(sql::member_path(path).text)));
         }
         const std::string alter = concat("ALTER TABLE ", sql::quoted_if_needed(mirror_.name), ' ');
@@ -430,15 +446,15 @@ class MirrorPlanner {
         if (pair.change == Pair::Change::none) return {};
         if (pair.change == Pair::Change::convert || pair.change == Pair::Change::convert_for_mask) {
             plan_.clauses.push_back(concat("ALTER COLUMN ", sql::quoted_name(name), " TYPE ",
-                                           pair.change == Pair::Change::convert ? pair.type : "TEXT"));
+                                           pair.change == Pair::Change::convert ? declared_type(pair) : "TEXT"));
             plan_.final_clauses.push_back(plan_.clauses.back());
             return {};
         }
         const std::string path = new_path(pair), type = TRY(mask_path(pair, path, pair.type));
         const auto addition = [&](const std::string& as) {
             const std::string from = sql::quote_string(sql::member_column(path, std::nullopt).path_text);
-            return concat("ADD COLUMN ", sql::quoted_name(as), ' ', type, pair.default_clause,
-                          as == path ? "" : " FROM " + from);
+            return concat("ADD COLUMN ", sql::quoted_name(as), ' ', type == pair.type ? declared_type(pair) : type,
+                          pair.default_clause, as == path ? "" : " FROM " + from);
         };
         if (pair.own != nullptr) plan_.final_clauses.push_back("DROP COLUMN " + sql::quoted_name(name));
         plan_.final_clauses.push_back(addition(name));

@@ -7,6 +7,7 @@
 // Pure functions.
 #pragma once
 
+#include "base/format_rules.h"
 #include "connect/worker/mirrors/change_store.h"
 
 #include <cstddef>
@@ -40,9 +41,10 @@ struct MigrationOptions {
     bool adds_defaults = false;  // in the place of a copy
     bool retypes = false;        // also replace a column, and change the key
 
-    bool stages_new_columns = false;             // the database's rows may have values in them that were never sent
-    std::vector<std::string> read_columns = {};  // by flows, or guarded by PROTECTED
-    std::string obstacle = {};                   // why a plan that does more was refused
+    Format created_in = since::local_timestamps;  // of the source
+    bool stages_new_columns = false;              // the database's rows may have values in them that were never sent
+    std::vector<std::string> read_columns = {};   // by flows, or guarded by PROTECTED
+    std::string obstacle = {};                    // why a plan that does more was refused
 };
 
 struct MigrationPlan {

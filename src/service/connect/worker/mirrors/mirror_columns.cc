@@ -74,6 +74,7 @@ Result<bool> follow_columns(FollowedTable& table, const adapters::DatabaseTable&
                                                            {}}};
     const bool follows = follows_migrations(*table.stream, table.state.is_created);
     MigrationOptions options;
+    options.created_in = table.job.definition.created_in;
     options.stages_new_columns = stages_new_columns;
     options.read_columns = TRY(table.job.ask(message::ReadColumns{table.stream->name}));
     table.staged.clear();

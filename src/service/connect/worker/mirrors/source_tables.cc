@@ -47,14 +47,14 @@ std::vector<const adapters::ListedTable*> matching_tables(const sql::ChangeConne
 }
 
 FoundTable found_table(const sql::ChangeConnector& source, const adapters::ListedTable& listed,
-                       const adapters::DatabaseTable& table, bool needs_key) {
+                       const adapters::DatabaseTable& table, bool needs_key, Format created_in) {
     FoundTable found{listed.target(), source.tables.empty() ? source.relation : source.prefix + listed.name};
     found.id = table.id;
     found.database = table.database;
     std::vector<std::string> columns, key;
     for (const adapters::DatabaseColumn& column : table.columns) {
         const std::string name = sql::quoted_name(mirrored_name(column.name));
-        columns.push_back(name + ' ' + column.mirrored.type);
+        columns.push_back(name + ' ' + column.mirrored.declared_type(created_in));
         found.first_numbers.push_back(column.number);
         if (column.is_key) key.push_back(name);
     }

@@ -18,6 +18,6 @@ std::vector<const adapters::ListedTable*> matching_tables(const sql::ChangeConne
 
 // Says what a new mirror of that table would be, or in `error` why the source cannot begin to read it.
 FoundTable found_table(const sql::ChangeConnector& source, const adapters::ListedTable& listed,
-                       const adapters::DatabaseTable& table, bool needs_key);
+                       const adapters::DatabaseTable& table, bool needs_key, Format created_in);
 
 }  // namespace weir::connect

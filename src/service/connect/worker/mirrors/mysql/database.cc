@@ -400,7 +400,7 @@ Result<std::string> describe_mysql_source(const connection::Connection& connecti
         mysql::Table table = TRY(reader->describe(*one));
         table.id = take_table_id(one->target(), ids);
         table.database = binlog_database;
-        FoundTable& found = tables.emplace_back(found_table(said, *one, table, true));
+        FoundTable& found = tables.emplace_back(found_table(said, *one, table, true, source.created_in));
         found.is_named = is_named_in(patterns, *one);
         found.first_numbers.clear();  // until the first inspection, only their names identify the columns
         if (!found.error.empty()) continue;

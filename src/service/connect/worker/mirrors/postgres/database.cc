@@ -206,7 +206,8 @@ Result<std::string> describe_postgres_source(const connection::Connection& conne
     PostgresDatabase database(*reader, source);
     std::vector<FoundTable> tables;
     for (const adapters::ListedTable* one : matching) {
-        FoundTable& found = tables.emplace_back(found_table(said, *one, *TRY(database.describe(*one)), needs_key));
+        FoundTable& found =
+            tables.emplace_back(found_table(said, *one, *TRY(database.describe(*one)), needs_key, source.created_in));
         found.is_named = is_named_in(patterns, *one);
         if (found.error.empty() && !said.publication.empty() && one->published.empty())
             found.error = unpublished_text(said, publication, found.target);
