@@ -145,7 +145,8 @@ void Translator::shape_for_view(const syntax::Select& select, std::vector<Field>
             item.value = timestamp_at(local_time_of(item.value));
         // A derived stream or table has no type for a result that may be an integer or a fraction.
         const bool may_be_mixed = is_flow() && stored_->definition.kind != Definition::Kind::view &&
-                                  item.value.type == Type::float8 && item.value.sql.ends_with(')');
+                                  (item.value.type == Type::float4 || item.value.type == Type::float8) &&
+                                  item.value.sql.ends_with(')');
         item.value.sql = as_view_column(item.value, !keeps_aliases() || may_be_mixed);
     }
 }
