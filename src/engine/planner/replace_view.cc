@@ -64,12 +64,12 @@ bool same_step(const sql::RowStep& a, const sql::RowStep& b) {
         return a.right_schema.columns[key].stored_type() == b.right_schema.columns[key].stored_type();
     };
     return a.kind == b.kind && a.inputs == b.inputs && a.only_grows == b.only_grows && a.used == b.used &&
-           a.where_sql == b.where_sql && a.terms == b.terms && a.keys == b.keys && same_order(a.order, b.order) &&
-           std::ranges::equal(a.aggregates, b.aggregates, same_aggregate) && a.right_keys == b.right_keys &&
-           std::ranges::all_of(a.right_keys, has_same_type) && a.join.kind == b.join.kind &&
-           a.join.can_be_alone == b.join.can_be_alone && a.join.key_parts == b.join.key_parts &&
-           a.join.ranges == b.join.ranges && a.join.as_of == b.join.as_of && a.bounds == b.bounds &&
-           std::ranges::equal(a.calls, b.calls, same_window_call) && a.key_parts == b.key_parts;
+           a.where_sql == b.where_sql && a.terms == b.terms && a.keys == b.keys && a.members == b.members &&
+           same_order(a.order, b.order) && std::ranges::equal(a.aggregates, b.aggregates, same_aggregate) &&
+           a.right_keys == b.right_keys && std::ranges::all_of(a.right_keys, has_same_type) &&
+           a.join.kind == b.join.kind && a.join.can_be_alone == b.join.can_be_alone &&
+           a.join.key_parts == b.join.key_parts && a.join.ranges == b.join.ranges && a.join.as_of == b.join.as_of &&
+           a.bounds == b.bounds && std::ranges::equal(a.calls, b.calls, same_window_call) && a.key_parts == b.key_parts;
 }
 
 // Returns what the plan says of the view's columns or of its key: for each, its name and then its type or its place.

@@ -312,6 +312,7 @@ Result<ViewPlan> plan_view(const record::Stream& stream, const sql::CreateView& 
         by_value(aggregation.keys.back().input, slot_types.back().told);
         aggregation.keys.back().mixes_numbers = statement.semantics >= since::flows_equal_queries &&
                                                 sql::column_of_type({}, slot_types.back().told).is_untyped;
+        aggregation.keys.back().is_member = sql::groups_as_member(slot_types.back().told, statement.semantics);
     }
     auto add_aggregate = [&](const sql::ViewItem& item) -> Status {
         stream::AggregateTerm aggregate;

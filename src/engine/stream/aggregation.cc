@@ -13,6 +13,7 @@
 #include "stream/detail/row_expressions.h"
 #include "stream/detail/view_meta.h"
 #include "stream/detail/watermarks.h"
+#include "stream/row_key.h"
 
 #include <algorithm>
 #include <iterator>
@@ -106,10 +107,13 @@ class Aggregation final : public Operator {
             writer_.begin(picked_.starts_ms[i]);
             for (const detail::PlannedInput& part : keys_.parts())
                 write_part(writer_, part, *rows.columns, picked_.rows[i], &evaluated_, i);
-            return is_wanted(writer_.key());
+            if (keys_.members().empty()) return is_wanted(writer_.key());
+            const std::string window = row_key_from(picked_.starts_ms[i]);
+            return std::ranges::any_of(key_spellings(writer_.key().substr(detail::window_bytes), keys_.members()),
+                                       [&](const std::string& key) { return is_wanted(window + key); });
         });
         if (picked_.size() == 0) return {};
-        TRY(group(*rows.columns));
+        TRY(group(*rows.columns, is_wanted));
         const detail::GroupedRows batch = picked_.grouped(rows, row_groups_, accumulators_, evaluated_);
         if (sets_) TRY(sets_->find(batch, groups_.table()));
         keep_created();
@@ -327,8 +331,9 @@ class Aggregation final : public Operator {
 
     // ---- A batch
 
-    // Finds or makes the group of each picked row. New ones do not count yet.
-    Status group(const record::ColumnBatch& batch) {
+    // Finds or makes the group of each picked row. New ones do not count yet. A group that is counted again gets the
+    // key for which `had_key` holds.
+    Status group(const record::ColumnBatch& batch, const IsErased& had_key = {}) {
         row_groups_.resize(picked_.size());
         accumulators_.resize(picked_.size());
         if (picked_.size() == 0) return {};
@@ -359,7 +364,8 @@ class Aggregation final : public Operator {
                 last = table.find(hash, key);
                 if (last == no_group) {
                     if (window == nullptr) window = &groups_.window_at(picked_.starts_ms[i]);
-                    last = TRY(load_or_create(hash, key, *window));
+                    last = TRY(keys_.members().empty() ? load_or_create(hash, key, *window)
+                                                       : group_in_any_spelling(key, *window, had_key));
                 }
             }
             row_groups_[i] = last;
@@ -370,6 +376,18 @@ class Aggregation final : public Operator {
                 accumulators_[i] += picked_.second[i] != 0 ? layout_.aggregates.words : 0;
         }
         return {};
+    }
+
+    Result<std::uint32_t> group_in_any_spelling(std::string_view own, Window& window, const IsErased& had_key) {
+        const std::string start(own.substr(0, detail::window_bytes));
+        const auto has_group = [&](const std::string& parts) {
+            return had_key ? Result<bool>(had_key(start + parts)) : groups_.has(start + parts, window);
+        };
+        const std::string key =
+            start + TRY(known_spelling(std::string(own.substr(start.size())), keys_.members(), has_group));
+        const std::uint64_t hash = detail::hash_key(key);
+        const std::uint32_t index = groups_.table().find(hash, key);
+        return index != no_group ? Result<std::uint32_t>(index) : load_or_create(hash, key, window);
     }
 
     Result<std::uint32_t> load_or_create(std::uint64_t hash, std::string_view key, Window& window) {

@@ -66,6 +66,7 @@ struct GroupTerm {
     enum class Kind : std::uint8_t { window_start, window_end, input } kind = Kind::input;
     Input input;
     bool mixes_numbers = false;  // its expression may give 1 or 1.0, which are then one group
+    bool is_member = false;      // so are 9 and "9" (row_key.h)
     bool operator==(const GroupTerm&) const = default;
 };
 

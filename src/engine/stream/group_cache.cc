@@ -97,6 +97,12 @@ Result<std::uint32_t> GroupCache::load_or_create(std::uint64_t hash, std::string
     return index;
 }
 
+Result<bool> GroupCache::has(std::string_view key, const Window& window) {
+    const std::uint64_t hash = hash_key(key);
+    if (table_.find(hash, key) != no_group) return true;
+    return window.groups > window.in_memory - window.uncounted && TRY(read_stored(hash, key)).has_value();
+}
+
 Result<std::optional<std::string>> GroupCache::read_stored(std::uint64_t hash, std::string_view key) {
     if (stored_keys_ && !stored_keys_->may_have(hash)) return std::optional<std::string>();
     std::optional<std::string> stored = TRY(state_.get(concat(options_.prefix, options_.group_letter, key)));

@@ -1,12 +1,15 @@
 #include "stream/detail/group_key.h"
 
 #include "base/check.h"
+#include "store/native_functions.h"
 #include "stream/aggregation.h"
 #include "stream/detail/aggregate_value.h"
 #include "stream/detail/key_plan.h"
 #include "stream/row_key.h"
 
 #include <algorithm>
+#include <array>
+#include <charconv>
 
 namespace weir::stream::detail {
 
@@ -20,6 +23,31 @@ std::uint64_t load(std::string_view bytes) {
     beu64 wire;
     std::memcpy(&wire, bytes.data(), sizeof wire);
     return wire;
+}
+
+// Returns the size of the part that a sound key begins with.
+std::size_t first_part_bytes(std::string_view key) {
+    const auto tag = static_cast<KeyTag>(key.front());
+    if (tag == KeyTag::text || tag == KeyTag::blob) return key.find(std::string_view("\0\0", 2)) + 2;
+    return tag == KeyTag::null ? 1 : tag == KeyTag::number ? 12 : 9;
+}
+
+// Returns a number as its shortest text, and such a text as its number. Empty: the value has no other spelling.
+std::string other_spelling(const store::Value& member) {
+    std::string part;
+    std::array<char, 32> digits{};
+    store::Value text = member;
+    if (member.is_number()) {
+        char *const begin = digits.data(), *const end = begin + digits.size();
+        const std::to_chars_result written = member.type == store::ValueType::integer
+                                                 ? std::to_chars(begin, end, member.integer)
+                                                 : std::to_chars(begin, end, member.real, std::chars_format::fixed);
+        if (written.ec != std::errc()) return part;
+        text = store::Value::of(std::string_view(begin, written.ptr));
+    }
+    if (const store::Value number = store::group_key_of(text); number.is_number())
+        append_key_value(part, member.is_number() ? text : number);
+    return part;
 }
 
 }  // namespace
@@ -169,6 +197,36 @@ void append_key_value(std::string& key, const store::Value& value) {
     writer.begin(0);
     writer.add_value(value);
     key += writer.key().substr(detail::window_bytes);
+}
+
+std::vector<std::string> key_spellings(std::string_view key, const std::vector<std::size_t>& members) {
+    constexpr std::size_t spellings_max = 64;
+    const std::string whole = row_key_from(0).append(key);
+    thread_local std::vector<store::Value> values;
+    thread_local std::vector<std::string> scratch;
+    CHECK(row_key_values(whole, values, scratch));
+    std::vector<std::string> all(1);
+    for (std::size_t part = 0; part < values.size(); ++part) {
+        std::string_view own = key.substr(0, detail::first_part_bytes(key));
+        key.remove_prefix(own.size());
+        const std::string other = std::ranges::binary_search(members, part) ? detail::other_spelling(values[part]) : "";
+        const std::size_t count = all.size();
+        if (!other.empty() && count == spellings_max && !values[part].is_number()) own = other;
+        for (std::size_t i = 0; i < count; ++i) {
+            if (!other.empty() && count < spellings_max) all.push_back(all[i] + other);
+            all[i] += own;
+        }
+    }
+    return all;
+}
+
+Result<std::string> known_spelling(std::string key, const std::vector<std::size_t>& members,
+                                   const std::function<Result<bool>(const std::string& key)>& has_group) {
+    if (members.empty()) return key;
+    std::vector<std::string> all = key_spellings(key, members);
+    for (std::size_t i = 0; all.size() > 1 && i < all.size(); ++i)
+        if (TRY(has_group(all[i]))) return std::move(all[i]);
+    return std::move(all[0]);
 }
 
 std::string row_key_from(std::int64_t window_start_ms) {

@@ -19,6 +19,7 @@
 #include "stream/detail/session_store.h"
 #include "stream/detail/view_meta.h"
 #include "stream/detail/watermarks.h"
+#include "stream/row_key.h"
 
 #include <algorithm>
 #include <functional>
@@ -187,12 +188,18 @@ class Sessions final : public Operator {
         for (const Run& run : runs_) {
             const GroupState state = group_state(table_, run.group);
             hash_values(run, grouped);
-            if (added)
-                added = store_.add({state.key.substr(window_bytes), run.first_ms, run.last_ms, state.first(), values_});
+            if (added) added = add_run(run, state);
             table_.unlink(run.group);
             table_.release(run.group);
         }
         return added;
+    }
+
+    Status add_run(const Run& run, const GroupState& state) {
+        const std::string key =
+            TRY(known_spelling(std::string(state.key.substr(window_bytes)), compiled_.keys.members(),
+                               [this](const std::string& one) { return store_.has_open(one); }));
+        return store_.add({key, run.first_ms, run.last_ms, state.first(), values_});
     }
 
     void find_runs(const record::ColumnBatch& batch) {

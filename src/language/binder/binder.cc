@@ -759,8 +759,11 @@ class Binder {
     }
 
     void window(const syntax::Window& over, Scope& scope, Node& owner) {
-        for (const Expr* part : over.partition_by)
-            group_by_value(typed_, expression(*part, scope, owner));
+        for (const Expr* part : over.partition_by) {
+            Node& key = expression(*part, scope, owner);
+            group_by_value(typed_, key);
+            group_members(typed_, key);
+        }
         // A frame can be bound before or after the named window that has its key.
         RangeKey& range = range_keys_[&ordering_window(over, scope.select)];
         for (const syntax::Sort& sort : over.order_by) {
@@ -1481,9 +1484,8 @@ class Binder {
                    "; for that, write its number, such as GROUP BY ", *output + 1));
     }
 
-    // A group of 9 and "9" shows one of the two, because its item stays as it is. A flow keeps them apart: its rows
-    // must not depend on which came first, and a fixed spelling would no longer join with the events that have the
-    // other.
+    // A group of 9 and "9" shows one of the two, because its item stays as it is. The planners of flows see to their
+    // own.
     void group_by_member(Node& key, const Expr& term, const Select& one, const Outputs& outputs, const Scope& scope) {
         const auto has_it = [&term](const Source& source) { return source.find(term.path[0].text) != nullptr; };
         const bool is_alias = one.aliased(term) != nullptr && std::ranges::none_of(scope.sources, has_it);

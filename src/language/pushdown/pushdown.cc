@@ -456,8 +456,10 @@ class ScanPlanner {
         const char* const clause = regroups ? " GROUP BY " : " ORDER BY ";
         std::string end;
         for (std::size_t i = 0; is_sorted && i < grouped_.size(); ++i) {
-            end += concat(i == 0 && select_.order_by.empty() ? clause : ", ",
-                          quoted_name(table_.alias.value_or(shape_.name)), ".", quoted_name(grouped_[i].name));
+            const bool is_member = std::ranges::count(member_keys_, grouped_[i].name) > 0;
+            end += concat(i == 0 && select_.order_by.empty() ? clause : ", ", is_member ? "weir_group_key(" : "",
+                          quoted_name(table_.alias.value_or(shape_.name)), ".", quoted_name(grouped_[i].name),
+                          is_member ? ")" : "");
             if (select_.order_by.size() == grouped_.size() && select_.query.order_by[i].is_descending) end += " DESC";
         }
         if (stays_apart && !regroups) end += " LIMIT -1 OFFSET 0";

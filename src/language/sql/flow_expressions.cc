@@ -188,6 +188,10 @@ std::string_view grouping_function(std::string_view type, int semantics) {
     return semantics >= since::json_by_value && stored_type(type) == "JSON" ? "json_canonical" : "";
 }
 
+bool groups_as_member(std::string_view type, int semantics) {
+    return semantics >= since::members_group_by_value && type == some_json;
+}
+
 TableShape slot_shape(const CreateView& view, const record::Schema& schema, FlowExpressions& expressions) {
     const TableShape stream = stream_shape(view.stream, schema);
     TableShape row;

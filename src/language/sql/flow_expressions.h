@@ -63,6 +63,8 @@ KeyLookUp key_look_up(const Placed& value, std::string_view value_type, std::str
 void look_up_json(KeyLookUp& look_up, std::string_view key_name, bool is_canonical);
 // Returns the function that gives what values of this type are grouped by. Empty: they are grouped as they are.
 std::string_view grouping_function(std::string_view type, int semantics);
+// Whether a number of this type is grouped with the text that spells it.
+bool groups_as_member(std::string_view type, int semantics);
 
 // Writes `payload ->> '$.name'` for each bare name that reads a member, so a column that a source gains later cannot
 // change the flow. It writes `column.name` of a JSON column the same way.

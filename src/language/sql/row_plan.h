@@ -155,7 +155,8 @@ struct RowStep {
     std::string where_sql = {};
     std::vector<RowTerm> terms = {};
 
-    std::vector<std::size_t> keys = {};  // of a join: the left columns that give `right_keys`
+    std::vector<std::size_t> keys = {};     // of a join: the left columns that give `right_keys`
+    std::vector<std::size_t> members = {};  // of a group or a top: the parts of its key in which 9 and "9" are one
     std::vector<RowAggregate> aggregates = {};
     std::vector<RowSort> order = {};
     std::size_t count = 0;

@@ -36,6 +36,8 @@ constexpr int quiet_try_casts = 12;
 constexpr int oversized_elements_left_out = 12;
 // Division, %, ||, random() and a few more give the results that people mean (binder/typing/corrections.h).
 constexpr int corrected_results = 12;
+// A member's 9 and "9" are one group and one partition (stream/row_key.h).
+constexpr int members_group_by_value = 12;
 // An expression can have long chains of OR, AND and CASE, and constant patterns as long as those of a query.
 constexpr int long_expressions = 12;
 // Flows have hll(), hll_merge() and hll_count(), and views know uniq() and its like as count(DISTINCT).

@@ -12,30 +12,11 @@
 #include <atomic>
 #include <cstdio>
 #include <memory>
-#include <set>
-#include <sstream>
 #include <string>
 #include <utility>
 #include <vector>
 
 namespace weir::query::test {
-
-// Groups come in no certain order unless ORDER BY follows. The two paths differ where a key mixes numbers and their
-// texts.
-inline std::string with_sorted_groups(const std::string& query, const std::string& answer) {
-    const std::size_t grouped = query.rfind("GROUP BY");
-    if (grouped == std::string::npos || query.find("ORDER BY", grouped) != std::string::npos) return answer;
-    std::multiset<std::string> rows;
-    // The columns' names stand in front of the first row.
-    const std::size_t names_end = answer.rfind(": ", answer.find('|'));
-    std::string sorted = names_end == std::string::npos ? "" : answer.substr(0, names_end + 2);
-    std::istringstream lines(answer.substr(sorted.size()));
-    for (std::string row; std::getline(lines, row);)
-        rows.insert(row);
-    for (const std::string& row : rows)
-        sorted += row + '\n';
-    return sorted;
-}
 
 // Names, types and values, with every digit.
 struct ExactText final : store::RowSink {

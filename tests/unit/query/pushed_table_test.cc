@@ -483,7 +483,7 @@ TEST_CASE("pushed scans: generated queries over column files, older files, reten
         // A value may be converted for a row that SQLite never gets to, and the other way round.
         for (std::string* answer : {&answers.plain, &answers.pushed})
             if (answer->ends_with("warned")) answer->resize(answer->size() - 6);
-        CHECK(with_sorted_groups(text, answers.pushed) == with_sorted_groups(text, answers.plain));
+        CHECK(answers.pushed == answers.plain);
     }
     CHECK(pushed > queries * 3 / 4);
 }
@@ -546,7 +546,7 @@ TEST_CASE("pushed scans: generated outer joins and subqueries, with keys that ar
         with_subqueries += answers.subqueries > 0 ? 1 : 0;
         for (std::string* answer : {&answers.plain, &answers.pushed})
             if (answer->ends_with("warned")) answer->resize(answer->size() - 6);
-        CHECK(with_sorted_groups(text, answers.pushed) == with_sorted_groups(text, answers.plain));
+        CHECK(answers.pushed == answers.plain);
     }
     CHECK(with_passes > queries / 6);
     CHECK(with_subqueries > queries / 6);

@@ -89,7 +89,7 @@ BothPaths::Answers grouped_by(BothPaths& both, const std::string& key) {
     if (answers.plain.starts_with("error: "))
         CHECK(answers.pushed.ends_with(answers.plain.substr(7)));
     else
-        CHECK(with_sorted_groups("GROUP BY 1", answers.pushed) == with_sorted_groups("GROUP BY 1", answers.plain));
+        CHECK(answers.pushed == answers.plain);
     return answers;
 }
 

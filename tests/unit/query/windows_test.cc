@@ -191,10 +191,10 @@ TEST_CASE("window operator: generated queries on one and on eight threads, and w
         CHECK_FALSE(answers.plain.starts_with("error"));
         ++with_windows;
         const std::string want = without_warning(answers.plain);
-        CHECK(with_sorted_groups(text, without_warning(answers.pushed)) == with_sorted_groups(text, want));
-        CHECK(with_sorted_groups(text, without_warning(threaded.run(text).pushed)) == with_sorted_groups(text, want));
+        CHECK(without_warning(answers.pushed) == want);
+        CHECK(without_warning(threaded.run(text).pushed) == want);
         disk.written = 0;
-        CHECK(with_sorted_groups(text, without_warning(cramped.run(text).pushed)) == with_sorted_groups(text, want));
+        CHECK(without_warning(cramped.run(text).pushed) == want);
         spilled += disk.written > 0 ? 1 : 0;
     }
     CHECK(with_windows > queries * 8 / 10);

@@ -84,10 +84,19 @@ class ChangedGroup {
     ChangedGroup(const sql::RowStep& step, const std::string& prefix, const std::string& key, Timeline& state)
         : step_(step), state_(state), prefix_(prefix), key_(key), accumulators_(step.aggregates.size()) {}
 
+    bool has_rows() const { return rows_ != 0; }
+
     Status load(RowValues row) {
-        for (const std::size_t c : step_.keys) {
+        const std::string whole = step_.members.empty() ? "" : stream::row_key_from(0) + key_;
+        std::vector<Value> parts;
+        std::vector<std::string> texts;
+        if (!whole.empty() && !stream::row_key_values(whole, parts, texts)) return malformed();
+        for (std::size_t part = 0; part < step_.keys.size(); ++part) {
+            const std::size_t c = step_.keys[part];
             const bool is_real = step_.schema.columns[c].type == record::ColumnType::real;
-            append_row_value(shown_key_, is_real ? row[c] : whole_if_possible(row[c]));
+            append_row_value(shown_key_, std::ranges::binary_search(step_.members, part) ? parts.at(part)
+                                         : is_real                                       ? row[c]
+                                                                                         : whole_if_possible(row[c]));
         }
         const auto stored = TRY(state_.get_name(own_key(), "a"));
         if (!stored) return {};
@@ -425,6 +434,19 @@ class ChangedGroup {
     std::vector<Accumulator> accumulators_;
 };
 
+// Returns the key of the row's group. The groups in `changed` are newer than the state.
+Result<std::string> key_of_group(const sql::RowStep& step, const std::string& prefix, Timeline& state, RowValues row,
+                                 const std::map<std::string, ChangedGroup>& changed = {}) {
+    std::string own = key_of_columns(row, step.keys);
+    if (step.members.empty()) return own;
+    if (const auto group = changed.find(own); group != changed.end() && group->second.has_rows()) return own;
+    return stream::known_spelling(std::move(own), step.members, [&](const std::string& key) -> Result<bool> {
+        const auto group = changed.find(key);
+        return group != changed.end() ? group->second.has_rows()
+                                      : TRY(state.get_name(prefix + 'g' + key, "a")).has_value();
+    });
+}
+
 }  // namespace
 
 Status erase_group(const sql::RowStep& step, const std::string& prefix, const std::string& key, Timeline& state,
@@ -440,7 +462,8 @@ Status expire_in_groups(const sql::RowStep& step, const std::string& prefix, Tim
     for (const RowChange& expired : rows) {
         row.clear();
         TRY(read_row(expired.before, row));
-        TRY(ChangedGroup(step, prefix, key_of_columns(row, step.keys), state).expire(expired.key, row));
+        const std::string key = TRY(key_of_group(step, prefix, state, row));
+        TRY(ChangedGroup(step, prefix, key, state).expire(expired.key, row));
     }
     return {};
 }
@@ -480,7 +503,7 @@ Status change_groups(const sql::RowStep& step, const std::string& prefix, Timeli
     std::map<std::string, ChangedGroup> groups;
     std::vector<Value> row;
     const auto group_of_row = [&]() -> Result<ChangedGroup*> {
-        const std::string key = key_of_columns(row, step.keys);
+        const std::string key = TRY(key_of_group(step, prefix, state, row, groups));
         const auto [group, is_new] = groups.try_emplace(key, step, prefix, key, state);
         if (is_new) TRY(group->second.load(row));
         return &group->second;

@@ -12,6 +12,7 @@
 #include "record/time_math.h"
 #include "stream/row_key.h"
 
+#include <algorithm>
 #include <array>
 #include <utility>
 
@@ -92,7 +93,9 @@ Status RowFlow::forget_rows_of(const std::set<std::string>& groups) {
         for (const RowChange& row : rows) {
             values_.clear();
             TRY(read_row(row.before, values_));
-            if (groups.contains(key_of_columns(values_, steps_[rollup_step_].plan.keys)))
+            const sql::RowStep& step = steps_[rollup_step_].plan;
+            if (std::ranges::any_of(stream::key_spellings(key_of_columns(values_, step.keys), step.members),
+                                    [&groups](const std::string& key) { return groups.contains(key); }))
                 TRY(state_->erase_name(steps_[0].prefix, row.key));
         }
         return {};

@@ -20,12 +20,18 @@ Status RowFlow::top(Step& step, std::span<const RowChange> changes) {
         const RowChange* comes = nullptr;  // null: it goes
     };
     std::map<std::string, std::vector<Move>> partitions;
+    const auto has_partition = [&](const std::string& key) -> Result<bool> {
+        return partitions.contains(key) || TRY(state_->at_or_after_name(step.prefix + key, "")).has_value();
+    };
     for (const RowChange& change : changes) {
         for (const std::string* row : {&change.before, &change.after}) {
             if (row->empty()) continue;
             values_.clear();
             TRY(read_row(*row, values_));
-            Move& move = partitions[key_of_columns(values_, step.plan.keys)].emplace_back();
+            std::string key = key_of_columns(values_, step.plan.keys);
+            if (!partitions.contains(key))
+                key = TRY(stream::known_spelling(std::move(key), step.plan.members, has_partition));
+            Move& move = partitions[key].emplace_back();
             append_order(move.name, values_, step.plan.order);
             move.name += change.key;
             move.comes = row == &change.after ? &change : nullptr;

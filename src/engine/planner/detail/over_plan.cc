@@ -133,7 +133,10 @@ class OverPlanner {
 
     Result<std::size_t> key_value(const sql::Placed& written) {
         const sql::BoundExpression bound = TRY(bind(written));
-        const std::string_view function = sql::grouping_function(bound.type, expressions_.semantics());
+        const int semantics = expressions_.semantics();
+        const std::string_view function = sql::groups_as_member(bound.type, semantics)
+                                              ? "weir_group_key"
+                                              : sql::grouping_function(bound.type, semantics);
         if (function.empty()) return value(written);
         return input({-1, sql::call_with(function, bound.text.sql)});
     }

@@ -77,6 +77,8 @@ class GroupCache {
     // A group that memory does not have. The state store is asked only while it holds groups of this window that memory
     // does not. Errors: corrupt, io.
     Result<std::uint32_t> load_or_create(std::uint64_t hash, std::string_view key, Window& window);
+    // Whether the group exists, in memory or not. Errors: corrupt, io.
+    Result<bool> has(std::string_view key, const Window& window);
     const std::vector<std::uint32_t>& created() const { return created_; }
     const std::vector<std::uint32_t>& loaded() const { return loaded_; }
     void keep_created();

@@ -10,8 +10,7 @@
 //             30 | the same                             blob
 //
 // A real is its IEEE 754 bits, all flipped when negative, else only the sign; -0.0 is 0.0. NULL < numbers < text <
-// blobs, as SQLite orders them. An expression's 1 and 1.0 sort together and are two groups: which of them one group
-// would show could depend on who came first.
+// blobs, as SQLite orders them. An expression's 1 and 1.0 sort together, and are two keys.
 #pragma once
 
 #include "base/wire.h"

@@ -50,12 +50,14 @@ class KeyPlan {
             if (key.input.column >= 0) continue;
             keys.parts_.back().expression = static_cast<int>(expressions.size());
             keys.parts_.back().mixes_numbers = key.mixes_numbers;
+            if (key.is_member) keys.members_.push_back(keys.parts_.size() - 1);
             expressions.push_back(key.input.sql);
         }
         return keys;
     }
 
     const std::vector<PlannedInput>& parts() const { return parts_; }
+    const std::vector<std::size_t>& members() const { return members_; }  // of those, as key_spellings() takes them
 
     void limit_texts(std::size_t bytes_max) {
         for (PlannedInput& part : parts_)
@@ -68,6 +70,7 @@ class KeyPlan {
   private:
     std::vector<GroupTerm::Kind> kinds_;
     std::vector<PlannedInput> parts_;  // of the kinds that are inputs
+    std::vector<std::size_t> members_;
     Windows windows_;
     std::vector<store::Value> values_;
     std::vector<std::string> texts_;

@@ -62,6 +62,7 @@ class SessionStore {
     Status open(StateReader& state);
 
     Status add(const SessionRun& run);
+    Result<bool> has_open(std::string_view key) { return TRY(sessions_->at_or_after(key, {INT64_MIN, 0})).has_value(); }
     // Closes the sessions that end before a time. Answers the latest of their ends; INT64_MIN: there was none.
     Result<std::int64_t> close_before(std::int64_t time_ms);
     // Closes those with the earliest end, which it answers.

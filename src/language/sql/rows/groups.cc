@@ -179,7 +179,7 @@ Status RowViewPlanner::plan_groups(RowScope& scope, const syntax::Select& select
         const Expr& key = *TRY(scope.item_or(*written, true));
         if (!is_new(key)) continue;
         const TypedTerm term = by_value(TRY(exact_term(scope, key)));
-        group.keys.push_back(place(map, term));
+        add_key(group, place(map, term), term.type);
         add_column(key, term.type);
         grouped.columns.back().part = static_cast<int>(grouped.key.size());
         grouped.key.push_back(key.path.empty() ? cursor_.text(key.span) : key.path.back().text);

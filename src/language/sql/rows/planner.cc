@@ -123,6 +123,11 @@ TypedTerm RowViewPlanner::by_value(const TypedTerm& term) const {
     return sql == term.sql ? term : TypedTerm{{-1, sql}, term.type, sql};
 }
 
+void RowViewPlanner::add_key(RowStep& step, std::size_t column, std::string_view type) const {
+    if (groups_as_member(type, expressions_.semantics())) step.members.push_back(step.keys.size());
+    step.keys.push_back(column);
+}
+
 Status RowViewPlanner::require(int rule, std::size_t token, std::string_view what) const {
     return expressions_.semantics() >= rule ? Status() : refuse(token, needs_semantics(what, rule));
 }

@@ -112,6 +112,7 @@ class RowViewPlanner {
     Result<TypedTerm> exact_term(RowScope& scope, const Expr& expr);
     TypedTerm in_order(const TypedTerm& term) const;
     TypedTerm by_value(const TypedTerm& term) const;
+    void add_key(RowStep& step, std::size_t column, std::string_view type) const;  // of a group or a top
     // Refuses `what` unless the view's SEMANTICS has this rule of base/semantics_rules.h.
     Status require(int rule, std::size_t token, std::string_view what) const;
     Result<std::string> condition_of(RowScope& scope, const Exprs& conditions);

@@ -66,8 +66,10 @@ Status RowViewPlanner::plan_rank(RowScope& scope, const WindowedCall& rank, cons
                                  const std::string& where) {
     Mapping map = all_of(scope.rows);
     RowStep top{.order = TRY(sorts_of(scope, rank.window.order_by, map)), .is_ranked = true};
-    for (const Expr* term : rank.window.partition_by)
-        top.keys.push_back(place(map, by_value(TRY(exact_term(scope, *term)))));
+    for (const Expr* term : rank.window.partition_by) {
+        const TypedTerm key = by_value(TRY(exact_term(scope, *term)));
+        add_key(top, place(map, key), key.type);
+    }
     RowRelation& rows = scope.rows;
     add_map(rows, where, std::move(map));
     TRY(add_top(std::move(top), bound.count, rank.call->token, rows));

@@ -94,8 +94,10 @@ Status RowViewPlanner::plan_result(RowScope& scope, const syntax::Query& query, 
         top.order.push_back({column, sort.is_descending, sort.has_nulls_first.value_or(!sort.is_descending)});
     }
     RowStep first_of_key = top;
-    for (const Expr* term : select.distinct_on)
-        first_of_key.keys.push_back(place(map, by_value(TRY(result_term(scope, *term, map, items)))));
+    for (const Expr* term : select.distinct_on) {
+        const TypedTerm key = by_value(TRY(result_term(scope, *term, map, items)));
+        add_key(first_of_key, place(map, key), key.type);
+    }
     add_map(rows, where, std::move(map));
     if (select.is_distinct) {
         if (rows.columns.size() > width)

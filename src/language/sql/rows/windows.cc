@@ -206,8 +206,11 @@ Status RowViewPlanner::plan_over(RowScope& scope, const std::vector<WindowedCall
     const syntax::Window& window = calls[0].window;
     Mapping map = all_of(rows);
     RowStep over{.kind = RowStep::Kind::over, .order = TRY(sorts_of(scope, window.order_by, map))};
-    for (const Expr* term : window.partition_by)
-        over.keys.push_back(place(map, by_value(TRY(exact_term(scope, *term)))));
+    for (const Expr* term : window.partition_by) {
+        const TypedTerm key = by_value(TRY(exact_term(scope, *term)));
+        const bool is_member = groups_as_member(key.type, expressions_.semantics());
+        over.keys.push_back(place(map, called(is_member ? "weir_group_key" : "", key)));
+    }
     std::vector<std::string> result_types;
     result_types.reserve(calls.size());
     for (const WindowedCall& one : calls)
