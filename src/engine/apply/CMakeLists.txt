@@ -5,7 +5,7 @@ room(apply LEVEL 8
           altering/rebuild_chain.cc altering/view_columns.cc altering/widen.cc
           defining/claims.cc defining/decoding.cc defining/define.cc defining/stream_schemas.cc defining/topics.cc defining/trial.cc
           erasing/disk_cuts.cc erasing/erase.cc erasing/purge.cc erasing/repair.cc erasing/rewrites.cc erasing/upkeep.cc
-          flows/build.cc flows/disk_waits.cc flows/limit_use.cc flows/links.cc flows/readers.cc flows/refreshed.cc
+          flows/build.cc flows/change_streams.cc flows/disk_waits.cc flows/limit_use.cc flows/links.cc flows/readers.cc flows/refreshed.cc
           flows/late_events.cc flows/omitted.cc flows/partial_joins.cc flows/revive.cc flows/row_times.cc
           flows/step.cc flows/table_storage.cc flows/view.cc flows/waits.cc
           ids/dedup_ids.cc ids/id_changes.cc ids/known_ids.cc ids/repair_jobs.cc

@@ -394,8 +394,9 @@ Status Applier::apply_retain(const log::Retain& proposed) {
     Stream& stream = *it->second;
     if (retain.version < stream.def->version) return {};
     TRY(flush_logs());
-    const std::vector<std::int64_t> kept_from =
-        kept_offsets(objects_.all(), stream.def->name, stream.partitions.size());
+    std::vector<std::int64_t> kept_from = kept_offsets(objects_.all(), stream.def->name, stream.partitions.size());
+    const std::int64_t needed_from = TRY(Flows::first_needed_offset(stream));
+    kept_from.at(0) = std::min(kept_from.at(0), needed_from);
     if (std::exchange(stream.expired_version, retain.version) != retain.version) stream.expired_below.clear();
     auto cut = [&](log::PartitionLog& log, PartitionNo p) {
         const auto at = static_cast<std::size_t>(p);

@@ -24,6 +24,7 @@ enum class FlowType : std::uint8_t {
     waiting_stream,  // a stream whose events wait for later ones, in a join of two streams or in OVER
     declared_table,  // a table without a SELECT
     derived_table,   // a table that a stream feeds
+    change_stream,   // a stream of the changes of a view or a table
 };
 
 struct FlowTraits {
@@ -45,6 +46,7 @@ constexpr FlowTraits traits_of(FlowType type) {
             return {.kind = FlowKind::view, .follows_rows = true, .is_recomputed = true};
         case FlowType::derived_stream:
         case FlowType::waiting_stream:
+        case FlowType::change_stream:
             return {.kind = FlowKind::stream};
         case FlowType::declared_table:
         case FlowType::derived_table:

@@ -152,7 +152,9 @@ class Recompute {
         } else if (recorded_.flow.rows) {
             return {};
         } else if (!recorded_.flow.followed.empty()) {
-            found_.why_not = "it joins a view, whose earlier rows are not kept";
+            found_.why_not = recorded_.flow.inputs.empty()
+                                 ? "it has the changes of rows, whose earlier values are not kept"
+                                 : "it joins a view, whose earlier rows are not kept";
         } else if (recorded_.from_now) {
             found_.why_not = "it was created FROM NOW, in the middle of the log";
         } else if (input_.stream.version > 1 && !input_.view.has_one_delay && recorded_.own == nullptr) {

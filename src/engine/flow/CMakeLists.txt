@@ -1,5 +1,5 @@
 room(flow LEVEL 7
-  SOURCES deferred_rows.cc derived_log.cc deriver.cc event_json.cc joined_views.cc joins.cc omissions.cc overlong_texts.cc row_cache.cc
+  SOURCES change_writer.cc deferred_rows.cc derived_log.cc deriver.cc event_json.cc joined_views.cc joins.cc omissions.cc overlong_texts.cc row_cache.cc
           row_changes.cc row_flow.cc row_layout.cc row_oversized.cc sql_row.cc stored_layout.cc stored_rows.cc table.cc ticks.cc
           waiting_rows.cc wide_rows.cc
           detail/json_elements.cc

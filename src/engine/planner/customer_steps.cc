@@ -316,9 +316,22 @@ Result<Ownership> ownership_of_select(const sql::CreateStream& flow, const sql::
     return input.picking(copied);
 }
 
+// A tombstone has only the key, and must belong to the same customer as the row that it removes.
+Result<Ownership> ownership_of_changes(const record::Schema& own, const record::Stream& source,
+                                       const FindAccess& access) {
+    std::vector<int> keys;
+    keys.reserve(own.columns.size());
+    for (const record::Column& column : own.columns)
+        keys.push_back(column.source == record::ColumnSource::key ? source.schema.column(column.name) : -1);
+    const Ownership rows = TRY(ownership_of(source, access)).picking(keys);
+    if (rows.is_common || !rows.owners.empty()) return rows;
+    return mixes("the key of ", source.name, " lacks ", rows.column, ", so a tombstone would belong to no customer");
+}
+
 Result<Ownership> ownership_of_flow(const sql::CreateStream& flow, const sql::FlowQuery& query,
                                     const sql::FindStream& find, const FindAccess& access) {
     const FlowPlan plan = TRY(plan_flow(flow, find));
+    if (query.is_changes) return ownership_of_changes(flow.schema, *plan.followed.at(0), access);
     const sql::FindStream wider = sql::with_record_columns(query, find);
     Ownership rows = TRY(ownership_of_select(flow, query, plan, wider, access));
     for (const sql::FlowQuery& select : query.unions)

@@ -6,6 +6,7 @@
 #include "binder/rewrite.h"
 #include "binder/search.h"
 #include "binder/tokens.h"
+#include "planner/change_stream.h"
 #include "planner/detail/join_plan.h"
 #include "sql/alter_columns.h"
 #include "sql/flow_reads.h"
@@ -32,7 +33,8 @@ Status check_source(const record::Stream& source, std::int64_t position) {
     if (!source.is_table()) return {};
     return refusal_at(position,
                       source.name + (source.view ? " is a view" : " is a table") +
-                          ", and FROM needs a stream here: JOIN it, or read it in CREATE MATERIALIZED VIEW. To copy "
+                          ", and FROM needs a stream here: JOIN it, or read it in CREATE MATERIALIZED VIEW. For a "
+                          "stream of its changes, write CREATE STREAM ... AS CHANGES OF. To copy "
                           "its rows once, create a table with a PRIMARY KEY, and fill it with INSERT ... SELECT");
 }
 
@@ -773,6 +775,10 @@ Result<FlowPlan> plan_flow(const sql::CreateStream& statement, const sql::FindSt
     if (!statement.query) return plan;
     sql::FlowQuery query = *statement.query;
     plan.semantics = query.semantics;
+    if (query.is_changes) {
+        plan.followed.push_back(TRY(source_of_changes(statement, find)));
+        return plan;
+    }
     const sql::FindStream wider = sql::with_record_columns(query, find);
     plan.inputs.push_back(TRY(source_of(query, wider)));
     const record::Schema& source = plan.inputs[0]->schema;
@@ -844,6 +850,7 @@ FlowType flow_type(FlowKind kind, const FlowPlan& plan) {
             if (plan.queried) return FlowType::refreshed_view;
             return plan.rows ? FlowType::row_view : FlowType::aggregation;
         case FlowKind::stream:
+            if (plan.inputs.empty()) return FlowType::change_stream;
             return plan.events_wait() ? FlowType::waiting_stream : FlowType::derived_stream;
         case FlowKind::table:
             return plan.inputs.empty() ? FlowType::declared_table : FlowType::derived_table;
@@ -885,6 +892,7 @@ Result<sql::CreateStream> settle_flow(const sql::CreateStream& statement, const 
     if (flow.query) TRY(sql::name_event_times(*flow.query, find));
     const int needed = flow.query->semantics, said = flow.query->is_semantics_implied ? 0 : needed;
     TRY(require_semantics(in_force, needed));
+    if (flow.query->is_changes) return settle_changes(flow, present, find);
     if (said != 0 && !flow.query->is_from_topic)  // that only copies
         TRY(check_decimal_sources(said, TRY(sql::flow_reads(*flow.query, find)), find));
     if (said != 0 || flow.query->is_from_topic) return settled_as(said, flow, present, find);

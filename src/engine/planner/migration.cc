@@ -113,7 +113,7 @@ class MigrationPlanner {
     Result<std::string> stream_text(const ViewDefinition& flow) const {
         const sql::CreateStream old = TRY(stored_stream(flow.name, flow.statement));
         sql::CreateStream next = old;
-        if (!old.query || old.query->is_from_topic) return keeps_events();
+        if (!old.query || old.query->is_from_topic || old.query->is_changes) return keeps_events();
         next.query = TRY(sql::renamed_in_flow(*old.query, before_, renaming_));
         // Without the stored definition, each column gets the type of its expression.
         const sql::CreateStream was = TRY(bound_anew(old, before_)), bound = TRY(bound_anew(next, after_));

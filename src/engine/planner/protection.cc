@@ -24,6 +24,7 @@ bool guards_its_inputs(FlowType type) {
         case FlowType::row_view:
         case FlowType::derived_stream:
         case FlowType::waiting_stream:
+        case FlowType::change_stream:
         case FlowType::declared_table:
         case FlowType::derived_table:
             break;

@@ -96,7 +96,9 @@ class ReaderCheck {
     Result<std::string> statement_of(const ViewDefinition& reader) const {
         if (reader.kind != FlowKind::view) {
             const sql::CreateStream derived = TRY(stored_stream(reader.name, reader.statement));
-            TRY(check_joins(TRY(plan_flow(derived, before_)), plan_flow(derived, after_)));
+            const Result<FlowPlan> after = plan_flow(derived, after_);
+            if (reader.type != FlowType::change_stream) TRY(check_joins(TRY(plan_flow(derived, before_)), after));
+            if (!after) return no_longer_works(after.error());
             return reader.statement;
         }
         const sql::CreateView view = TRY(sql::stored_view(reader.statement));

@@ -113,6 +113,8 @@ class Widening {
                                                         : std::ranges::any_of(widened.before.followed, has_converted);
         if (!widened.reads_new_values && !widened.copies_new_values && !reads_decimals)
             return std::optional<WidenedFlow>();
+        // A stream of changes takes the new values with its new definition.
+        if (flow->type == FlowType::change_stream) widened.reads_new_values = widened.copies_new_values = false;
         if (flow->state.is_building() || !flow->replacement.is_null())
             return make_error(Errc::building, flow->name, " is being built: send the statement again when it is live");
         if (!flow->state.is_live()) return cannot_follow("it has ", flow->state.text());

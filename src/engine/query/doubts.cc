@@ -43,7 +43,7 @@ std::vector<std::string> selects_of_flow(const sql::Statement& statement) {
         return {view->query.sql};
     std::vector<std::string> all;
     const auto* stream = std::get_if<sql::CreateStream>(&statement);
-    if (stream == nullptr || !stream->query || stream->query->is_from_topic) return all;
+    if (stream == nullptr || !stream->query || stream->query->is_from_topic || stream->query->is_changes) return all;
     for (const sql::FlowQuery* select : stream->query->selects()) {
         std::string& text = all.emplace_back("SELECT 1");
         for (const sql::FlowItem& item : select->items)

@@ -202,7 +202,9 @@ Result<std::vector<std::string>> CatalogReader::explain_flow(const Table& table)
         TRY(prefixed(sql::parse_as<sql::CreateStream>(flow.statement), "the definition of ", flow.name, ": "));
     std::string head = state_text(flow.name, flow.state, flow.progress);
     head += create.is_table ? ", a table" : ", a derived stream";
-    if (create.query) {
+    if (create.query && create.query->is_changes) {
+        head += " of the changes of " + create.query->stream;
+    } else if (create.query) {
         for (const sql::FlowQuery* select : create.query->selects())
             head += (select == &*create.query ? " over stream " : " and stream ") + select->stream;
     }
@@ -218,6 +220,8 @@ Result<std::vector<std::string>> CatalogReader::explain_flow(const Table& table)
                                    : create.query->is_from_topic ? "the last record in the log wins"
                                                                  : "the change with the latest event time wins";
         lines.push_back(concat("one row for each (", key, "): ", winner));
+    } else if (create.query && create.query->is_changes) {
+        lines.emplace_back("a record has the key of a row, and the new row or a tombstone");
     } else if (create.query) {
         lines.emplace_back(create.query->is_whole_event() ? "events keep their bytes"
                                                           : "events are JSON objects of the columns");

@@ -461,8 +461,10 @@ Result<CreateStream> altered(CreateStream stream, const AlterStream& as_written)
     const bool changes_columns = !statement.changes.empty() || (stream.is_table && !statement.columns.empty());
     if ((changes_columns || !statement.columns.empty()) && stream.query)
         return error_at(statement.changes.empty() ? statement.columns[0].position : statement.changes[0].to.position,
-                        concat(stream.name, " has the columns of its SELECT: use CREATE OR REPLACE ",
-                               stream.is_table ? "TABLE" : "STREAM"));
+                        stream.query->is_changes
+                            ? concat(stream.name, " has the columns of ", stream.query->stream, ": change them there")
+                            : concat(stream.name, " has the columns of its SELECT: use CREATE OR REPLACE ",
+                                     stream.is_table ? "TABLE" : "STREAM"));
     const std::size_t columns_before = schema.columns.size();
     stream.check_places.assign(columns_before, {});
     stream.written_check_places.clear();
@@ -568,6 +570,8 @@ Status check_change(const CreateStream& from, const CreateStream& to, bool chang
     if (from.is_table != to.is_table) return refuse(from.is_table ? "it is a table" : "it is not a table");
     if (from.query.has_value() != to.query.has_value())
         return refuse(from.query ? "it must keep its AS SELECT" : "events are sent to it, so it cannot have AS SELECT");
+    if (from.query && to.query && from.query->is_changes != to.query->is_changes)
+        return refuse("it must go on reading " + from.query->stream + " in the same way");
     if (from.query && to.query && from.query->stream != to.query->stream)
         return refuse("it must go on reading " + from.query->stream);
     // Apply checks that a table AS SELECT has only gained items.

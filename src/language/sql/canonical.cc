@@ -114,6 +114,7 @@ std::string joins_text(const std::string& alias, const std::vector<Join>& joins)
 }
 
 std::string query_text(const FlowQuery& query) {
+    if (query.is_changes) return " AS CHANGES OF " + quoted_if_needed(query.stream);
     if (query.is_from_topic) return " FROM TOPIC " + quoted_if_needed(query.stream);
     std::string out;
     for (const FlowQuery* select : query.selects()) {

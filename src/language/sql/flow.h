@@ -76,6 +76,7 @@ struct FlowQuery {
     // REBUILD or KEEP RESULTS: what OR REPLACE does with the events that another SELECT has made. Never stored.
     std::optional<ChainRebuild> rebuild;
     bool keeps_results = false;
+    bool is_changes = false;  // AS CHANGES OF `stream`, which is a view or a table. The items name its columns
 
     // SELECT * of the first stream, and nothing else: events keep their bytes.
     bool is_whole_event() const;
@@ -86,7 +87,7 @@ struct FlowQuery {
 
 // " o LEFT JOIN products p ON ...": what follows the first source.
 std::string joins_text(const std::string& alias, const std::vector<Join>& joins);
-// " AS SELECT ..." or " FROM TOPIC ...", canonical.
+// " AS SELECT ...", " AS CHANGES OF ..." or " FROM TOPIC ...", canonical.
 std::string query_text(const FlowQuery& query);
 
 }  // namespace weir::sql

@@ -49,7 +49,7 @@ FlowDoubts flow_doubts(const Statement& statement, const FindShape& find) {
     }
     const auto* stream = std::get_if<CreateStream>(&statement);
     if (stream == nullptr) return all;
-    if (stream->query && !stream->query->is_from_topic)
+    if (stream->query && !stream->query->is_from_topic && !stream->query->is_changes)
         for (const FlowQuery* select : stream->query->selects())
             add_doubts_of(select_as_query(*select), stream->query->semantics, find, all);
     for (const record::Column& column : stream->schema.columns) {

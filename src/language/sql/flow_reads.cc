@@ -279,6 +279,7 @@ Result<FlowQuery> renamed_in_flow(FlowQuery query, const FindStream& find, const
             std::string renamed = TRY(renamed_in_expression(*text, sources, renaming));
             if (query.is_from_topic && renamed != *text)
                 return Error{Errc::conflict, "a table FROM TOPIC has the names of its stream"};
+            if (query.is_changes && renamed != *text) return Error{Errc::conflict, "its records have the old name"};
             *text = std::move(renamed);
         }
     }

@@ -171,7 +171,7 @@ bool has_same_group_terms(const CreateView& stored, const CreateView& wanted) {
 
 bool is_same_flow(const FlowQuery& stored, const FlowQuery& wanted) {
     if (clauses_of_flow(stored) != clauses_of_flow(wanted)) return false;
-    if (stored.is_from_topic) return true;
+    if (stored.is_from_topic || stored.is_changes) return true;
     const int semantics = std::max(stored.semantics, since::derived_streams);
     const auto is_same_select = [&](const FlowQuery* a, const FlowQuery* b) {
         const SqlReading reading = reading_of_flow(*a, semantics);

@@ -26,6 +26,8 @@ constexpr int tables_skip_null_values = 12;
 // A bare JOIN in a view follows its table, so a definition prints PROCTIME for a join on arrival. What would mean
 // something else than in a query is refused (planner/new_flows.h).
 constexpr int flows_equal_queries = 12;
+// A stream can be AS CHANGES OF a view or a table.
+constexpr int change_streams = 12;
 // An event for which an expression of a derived stream or table fails is a dead letter. Before, the value is NULL.
 constexpr int failures_are_dead_letters = 12;
 // A rollup that adds up events also counts those whose window its source has removed.

@@ -64,6 +64,7 @@ void add_faults_of_type(const apply::Definitions& present, const apply::ViewDefi
         case apply::FlowType::row_view:
         case apply::FlowType::derived_stream:
         case apply::FlowType::waiting_stream:
+        case apply::FlowType::change_stream:
         case apply::FlowType::declared_table:
         case apply::FlowType::derived_table:
             break;

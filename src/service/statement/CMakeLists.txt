@@ -8,7 +8,7 @@ room(statement LEVEL 11 SOURCES
   writing/returning.cc writing/row_events.cc writing/table_edit.cc writing/table_rows.cc writing/update.cc
   writing/customer_copies.cc
   deleting/cascade.cc deleting/delete.cc deleting/delete_guard.cc deleting/delete_search.cc deleting/full_disk.cc
-  deleting/lineage.cc deleting/missing_member.cc deleting/reach.cc deleting/rebuild.cc
+  deleting/change_records.cc deleting/lineage.cc deleting/missing_member.cc deleting/reach.cc deleting/rebuild.cc
   defining/chain_consumers.cc defining/change.cc defining/column_changes.cc defining/copied_views.cc defining/field_view.cc
   defining/id_changes.cc defining/path_changes.cc defining/type_changes.cc
   defining/protection.cc defining/replacing.cc defining/rollup_sources.cc defining/schema_steps.cc defining/view_renames.cc

@@ -334,8 +334,10 @@ Status Applier::Flows::alter(Stream& stream, const record::StreamPtr& def, const
 // The SQL table gets its columns in the entry's transaction. Nothing changes for readers, because they read none of the
 // columns that differ. One that follows a wider type is not among them just now.
 Status Applier::Flows::rewrite_rows(View& table, const record::StreamPtr& def) {
-    for (View* reader : table.readers)
+    for (View* reader : table.readers) {
         if (reader->rows) reader->rows->follow_columns(def);
+        if (reader->changes != nullptr) reader->changes->set_columns(reader->output->def->schema, def);
+    }
     table.put_row.reset();
     table.delete_row.reset();
     table.history.was_replaced = true;

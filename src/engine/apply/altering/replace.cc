@@ -247,6 +247,7 @@ Status Applier::Flows::hand_over(View& old, View& next, const std::vector<log::R
         for (View* reader : next.readers)
             TRY(store_sources(*reader, true));
         forget_turns();
+        TRY(extend_change_streams(next, old.as_table->view->keep_ms != next.as_table->view->keep_ms));
         return self_.format() >= since::replace_revives_readers ? revive_readers(next) : Status();
     };
     // Some readers may have the new rows by now, so a failure cannot be the statement's answer.
@@ -341,12 +342,12 @@ Status Applier::Flows::move_reader(View& reader, View& old, View& next, const st
     const record::OverflowScope counting(reader.overflow_count(self_.writes_rows()));
     const auto drain = [&] { return reader.stopped() ? Status() : after_telling(reader, reader.follower().drain()); };
     // The new view's KEEP may have removed windows that the old one still had. A rollup goes on counting those.
-    if (reader.rows && reader.rows->rollup() != nullptr && !reader.stopped() && next.op) {
+    if ((reader.is_rollup() || reader.changes != nullptr) && !reader.stopped() && next.op) {
         const std::int64_t before_ms =
             std::min(first_kept_ms(*next.op, next.plan.aggregation), next.op->rows_from_ms());
-        TRY(after_telling(reader, reader.rows->remove_before(old.id, stream::row_key_from(before_ms))));
+        TRY(after_telling(reader, reader.follower().remove_before(old.id, stream::row_key_from(before_ms))));
     }
-    TRY(tell_seed(reader, old, old_rows, true));
+    if (reader.changes == nullptr) TRY(tell_seed(reader, old, old_rows, true));
     TRY(drain());
     std::ranges::replace(reader.followed, &old, &next);
     next.readers.push_back(&reader);
@@ -360,6 +361,9 @@ Status Applier::Flows::move_reader(View& reader, View& old, View& next, const st
         reader.planned_columns.clear();  // the new steps have the columns that its streams have now
         for (const record::StreamPtr& input : plan.inputs)
             if (input->schema.has_record_columns()) reader.planned_columns.emplace(input->id, input->schema);
+    } else if (reader.changes != nullptr) {
+        reader.changes->set_columns(reader.output->def->schema, next.as_table);
+        if (!reader.stopped()) TRY(after_telling(reader, reader.changes->remove_all()));
     } else {
         for (stream::Timeline* timeline : reader.joined_views->table(old.id).timelines())
             std::erase(reader.timelines, timeline);

@@ -229,6 +229,8 @@ Status Applier::alter_stream(Stream& stream, const log::DefineStream& sent) {
     if (recovered_ && outputs_.stream_altered) outputs_.stream_altered(facts_of(stream, false));
     TRY(flows_->restate(define.readers, last_append_ms()));
     TRY(flows_->pass_on_paths(stream, old.schema));
+    TRY(flows_->follow_own_columns(stream, old.schema));
+    if (stream.flow != nullptr) TRY(flows_->extend_change_streams(*stream.flow));
     return def->schema.last_number > old.schema.last_number ? flows_->extend_topic_tables(stream) : Status();
 }
 

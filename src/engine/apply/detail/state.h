@@ -6,6 +6,7 @@
 #include "definitions/stored_stream.h"
 #include "durable/lost_offsets.h"
 #include "durable/view_database.h"
+#include "flow/change_writer.h"
 #include "flow/deferred_rows.h"
 #include "flow/deriver.h"
 #include "flow/joined_views.h"
@@ -203,6 +204,7 @@ struct Applier::View {
     std::unique_ptr<stream::EventOperator> waiting;  // of a derived stream whose events wait, else null
     bool reorders = false;                           // its events leave the order of their times
     std::unique_ptr<Deriver> deriver;                // null for a view and a declared table
+    ChangeWriter* changes = nullptr;                 // of a stream of changes: its `deriver`
     std::unique_ptr<Table> table;
     std::unique_ptr<RowFlow> rows;              // of a row view, which has no `op`
     std::unique_ptr<DeferredRows> deferred;     // of a row view, while it is built
@@ -255,7 +257,11 @@ struct Applier::View {
     bool stopped() const { return state.is_stopped() || is_skipped; }
     bool is_rollup() const { return rows && rows->rollup() != nullptr; }
     bool is_plain_view() const { return kind == FlowKind::view && tables.empty() && followed.empty() && !rows; }
-    Follower& follower() const { return rows ? static_cast<Follower&>(*rows) : *joined_views; }
+    Follower& follower() const {
+        if (changes != nullptr) return *changes;
+        return rows ? static_cast<Follower&>(*rows) : *joined_views;
+    }
+    const record::StreamPtr& shape() const { return output != nullptr ? output->def : as_table; }  // for its readers
     std::vector<ObjectId> source_ids() const;  // of sources(), `followed` and `queried`
     std::vector<Stream*> sources() const;      // inputs, then tables
     std::size_t partitions_read() const;

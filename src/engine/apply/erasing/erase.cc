@@ -29,6 +29,7 @@ bool has_own_rows(FlowType type, const RowFlow* steps) {
             return steps->shows_events();
         case FlowType::derived_stream:
         case FlowType::waiting_stream:
+        case FlowType::change_stream:
             break;
     }
     return false;

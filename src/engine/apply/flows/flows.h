@@ -9,6 +9,7 @@
 //   build.cc          the entries that a new flow has missed
 //   disk_waits.cc     flows that make more of one entry than the disk has room for
 //   readers.cc        flows that follow the rows of tables and views
+//   change_streams.cc streams of changes whose source gets another definition
 //   revive.cc         readers that had stopped with a view that is replaced
 //   row_times.cc      the clocks of row views, and the KEEP of rollups
 //   refreshed.cc      views whose rows the leader computes
@@ -169,6 +170,13 @@ class Applier::Flows {
     Status find_seeds();  // at a start
     void drop_seeds();    // after a checkpoint
 
+    // ---- change_streams.cc. Errors end the process.
+
+    Status extend_change_streams(const View& source, bool has_other_keep = false);  // after its definition has changed
+    Status follow_own_columns(Stream& stream, const record::Schema& before);        // the same
+    Status send_changes_again(View& view);
+    static Result<std::int64_t> first_needed_offset(const Stream& stream);  // INT64_MAX: retention may take all
+
     // ---- refreshed.cc. Errors of refresh() are answers, except io and disk_full. The others end the process.
 
     Status refresh(const log::Refresh& refresh);
@@ -263,6 +271,7 @@ class Applier::Flows {
     Status revive_readers(View& source);
     Status remove_all_rows(View& view);
     Status seed_again(View& view);
+    void resume(View& view);
 
     Result<bool> has_own_deletions(View& flow);
     Status check_rebuilt_flow(View& flow, const FlowPlan& plan, std::span<View* const> chain,

@@ -82,6 +82,14 @@ Status Applier::Flows::check_feeder(const View& view, const View& feeder) const 
 }
 
 Status Applier::Flows::check_inputs(const View& view, const FlowPlan& plan) const {
+    for (const record::StreamPtr& source : plan.queried.value_or(plan.inputs)) {
+        const auto feeder = self_.views_.find(source->id);
+        if (view.kind != FlowKind::view || feeder == self_.views_.end() || feeder->second->changes == nullptr) continue;
+        const std::string& rows = feeder->second->followed.at(0)->name;
+        return make_error(Errc::invalid_argument, source->name, " has a record for each version of a row of ", rows,
+                          ", so ", view.name, " would count a row many times. Read ", rows,
+                          " instead. To count changes, read a derived stream over ", source->name);
+    }
     for (const auto* sources : {&plan.inputs, &plan.tables}) {
         for (const record::StreamPtr& source : *sources) {
             const View* feeder = self_.streams_.at(source->id)->flow;
@@ -134,6 +142,7 @@ Status Applier::Flows::open(View& view, FlowPlan plan) {
             view.reorders = plan.stream_join.has_value();
             break;
         }
+        case FlowType::change_stream:
         case FlowType::row_view:
         case FlowType::refreshed_view:  // open_follower() opens their steps
         case FlowType::declared_table:
@@ -237,6 +246,7 @@ Status Applier::Flows::link(View& view) {
     if (view.kind == FlowKind::view || view.output != nullptr) return {};
     view.output = self_.streams_.at(view.id).get();
     view.output->flow = &view;
+    if (view.changes != nullptr) view.changes->set_columns(view.output->def->schema, view.followed.at(0)->shape());
     return view.kind == FlowKind::table ? open_table(view) : Status();
 }
 

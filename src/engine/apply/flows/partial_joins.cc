@@ -18,7 +18,8 @@ std::vector<Applier::View*> Applier::Flows::joiners_of(const View& source) {
         if (rows.table) readers.insert(readers.end(), rows.output->joined_by.begin(), rows.output->joined_by.end());
         for (View* reader : readers) {
             // How far a build is differs between replicas, and so does the moment at which it stops.
-            if (reader->build || reader->stopped() || !seen.insert(reader).second) continue;
+            if (reader->build || reader->stopped() || reader->changes != nullptr || !seen.insert(reader).second)
+                continue;
             reader->rows ? left.push_back(reader) : joiners.push_back(reader);
         }
     }

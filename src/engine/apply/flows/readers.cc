@@ -26,6 +26,7 @@ namespace {
 // In the state store, behind the prefix of their flow.
 constexpr const char* row_flow_letter = "R";
 constexpr const char* joined_views_letter = "V";
+constexpr const char* changes_letter = "C";
 constexpr std::string_view seed_prefix = "seed_";  // then the index of the entry, '_', the reader and the source
 constexpr std::uint64_t items_a_key = sql::row_items_per_group;
 
@@ -68,6 +69,12 @@ Status Applier::Flows::open_follower(View& view, FlowPlan& plan) {
         view.rows->look_into_tables([this, &view](const RowFlow::RowQuestion& question, SqlRow& row) {
             return find_told_row(view, question, row);
         });
+    } else if (flow_type(view.kind, plan) == FlowType::change_stream) {
+        auto changes = TRY(ChangeWriter::open(timeline_options(view, changes_letter), self_.drafts_,
+                                              [&view] { return view.output->partition(0).end_offset(); }));
+        view.changes = changes.get();
+        view.deriver = std::move(changes);
+        view.timelines.push_back(&view.changes->state());
     } else if (!plan.followed.empty()) {
         const auto waits_at = [this, &view] {
             return view.build && seeded_ != &view ? std::optional(self_.applied()) : std::nullopt;
@@ -148,8 +155,8 @@ Status Applier::Flows::tell_readers(View& source, std::string_view key, const st
     before = show(before, old_values);
     row = show(row, new_values);
     for (View* reader : source.readers) {
-        // The seed of a new reader has the table's changes already.
-        if (reader->stopped() || (source.table && reader == seeded_)) continue;
+        // The seed of a new reader has these changes already. Which rows are still dirty differs between replicas.
+        if (reader->stopped() || ((source.table || reader->changes != nullptr) && reader == seeded_)) continue;
         reader->cause = source.cause;
         const FlowCosts::Scope timing(self_.costs_, reader->account());
         const record::OverflowScope counting(reader->overflow_count(self_.writes_rows()));
@@ -235,7 +242,7 @@ Status Applier::Flows::tell_seed(View& reader, const View& source, const std::st
 }
 
 Status Applier::Flows::seed(View& view) {
-    if (!view.rows && !view.joined_views) return {};
+    if (!view.rows && view.followed.empty()) return {};
     const FlowCosts::Scope timing(self_.costs_, {view.id});
     seeded_ = &view;
     Status seeded = view.rows ? after_telling(view, view.rows->start(view.created_at_ms)) : Status();

@@ -27,6 +27,9 @@ Status Applier::Flows::revive_readers(View& source) {
         const auto is_built = [](const View* below) { return below->build != nullptr; };
         if (other != reader->followed.end()) {
             self_.set_stopped(*reader, stopped_source_reason(**other));
+        } else if (reader->changes != nullptr) {
+            resume(*reader);
+            TRY(send_changes_again(*reader));
         } else if (reader->rows && reader->inputs.empty() && reader->rows->rollup() == nullptr &&
                    std::ranges::none_of(reader->readers, is_built)) {
             TRY(seed_again(*reader));
@@ -53,11 +56,15 @@ Status Applier::Flows::seed_again(View& view) {
     TRY(put_in_drafts(view));
     TRY(erase_follower(view));
     TRY(open_in_place(view, TRY(plan_again(view))));
+    resume(view);
+    return seed(view);
+}
+
+void Applier::Flows::resume(View& view) {
     view.state = FlowState::live();
     view.history.stopped = {};
     view.state_changed = view.changed = view.touched = true;
     self_.tell_view(view);
-    return seed(view);
 }
 
 }  // namespace weir::apply

@@ -42,8 +42,8 @@ Status Applier::Flows::tell_expiry(const View& source) {
     if (!source.rows || source.rows->rollup() == nullptr) return {};
     const std::string kept_from = stream::row_key_from(source.rows->progress().kept_from_ms);
     for (View* reader : source.readers)
-        if (reader->rows && reader->rows->rollup() != nullptr && !reader->stopped())
-            TRY(after_telling(*reader, reader->rows->remove_before(source.id, kept_from)));
+        if ((reader->is_rollup() || reader->changes != nullptr) && !reader->stopped())
+            TRY(after_telling(*reader, reader->follower().remove_before(source.id, kept_from)));
     return {};
 }
 

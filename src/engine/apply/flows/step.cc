@@ -124,6 +124,7 @@ Status Applier::Flows::run(View& view, Entry& entry) {
         return {};
     }
     if (view.rows) return step_rows(view, entry);
+    if (view.changes != nullptr && view.followed.at(0)->build) return {};  // its rows are not whole yet
     if (view.joined_views && view.build) TRY(view.joined_views->catch_up(entry.index));
     for (Stream* table : view.tables) {
         const LogIndex stopped_at = table->flow->history.stopped;

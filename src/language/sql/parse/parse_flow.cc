@@ -453,6 +453,23 @@ Result<FlowQuery> parse_from_topic(Cursor& cursor, const CreateStream& stream) {
     return query;
 }
 
+Result<FlowQuery> parse_changes_of(Cursor& cursor, const CreateStream& stream) {
+    if (stream.is_table) return cursor.error(cursor.previous(), "CHANGES OF makes a stream: write CREATE STREAM");
+    TRY(cursor.expect({"OF"}));
+    FlowQuery query;
+    query.is_changes = true;
+    query.semantics = since::change_streams;
+    query.stream_position = cursor.position();
+    query.stream = TRY(parse_source_name(cursor, "a view or a table after CHANGES OF"));
+    if (cursor.peek().kind == TokenKind::word)
+        return cursor.error_near(
+            "nothing follows CHANGES OF and its name: to filter the changes, create a derived stream over this one, "
+            "and to change a setting, use ALTER STREAM");
+    for (const record::Column& column : stream.schema.columns)
+        query.items.push_back({column.name, false, {quoted_name(column.name)}, query.stream_position});
+    return query;
+}
+
 bool FlowQuery::is_whole_event() const {
     if (items.size() != 1 || !items[0].is_star) return false;
     return items[0].name.empty() ? joins.empty() : same_word(items[0].name, alias.empty() ? stream : alias);

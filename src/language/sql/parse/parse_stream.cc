@@ -468,9 +468,11 @@ class StreamParser {
         return record::ColumnPath{std::move(steps).value(), std::move(text)};
     }
 
-    // AS SELECT or FROM TOPIC, if one of them stands here.
+    // AS SELECT, AS CHANGES OF or FROM TOPIC, if one of them stands here.
     Status query() {
-        if (cursor_.accept({"AS"}))
+        if (cursor_.accept({"AS", "CHANGES"}))
+            stream_.query = TRY(parse_changes_of(cursor_, stream_));
+        else if (cursor_.accept({"AS"}))
             stream_.query = TRY(parse_flow_query(cursor_, stream_.is_table));
         else if (cursor_.sees({"FROM"}))
             stream_.query = TRY(parse_from_topic(cursor_, stream_));

@@ -133,6 +133,7 @@ Result<ChainRebuild> parse_chain_rebuild(Cursor& cursor);  // what follows REBUI
 Result<FlowQuery> parse_flow_query(Cursor& cursor, bool is_table);
 // The cursor stands at FROM TOPIC. `stream` has the columns that the statement lists, if any.
 Result<FlowQuery> parse_from_topic(Cursor& cursor, const CreateStream& stream);
+Result<FlowQuery> parse_changes_of(Cursor& cursor, const CreateStream& stream);  // the same, behind AS CHANGES
 // The cursor stands behind SEMANTICS 4. Empty: no PRINTED follows.
 Result<std::vector<Printed>> parse_printed(Cursor& cursor);
 Result<std::string> parse_printed_text(Cursor& cursor);

@@ -226,6 +226,7 @@ Status check_view_sink(apply::FlowType type, Kind kind, const Definition& sink) 
         case apply::FlowType::row_view:  // the sink follows their changed rows
         case apply::FlowType::derived_stream:
         case apply::FlowType::waiting_stream:
+        case apply::FlowType::change_stream:
         case apply::FlowType::declared_table:
         case apply::FlowType::derived_table:
             break;  // the sink reads these as streams

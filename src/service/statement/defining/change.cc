@@ -407,7 +407,7 @@ Outcome perform(const Run& run, const sql::CreateStream& as_written) {
     if (as_written.query) warn_if_stopped(run, create.name, outcome);
     if (as_written.query) note_partial_join(run, create.name, outcome);
     if (as_written.query && as_written.query->is_from_topic) warn_of_keyless_records(run, create.name, outcome);
-    if (!as_written.query || as_written.query->is_from_topic) return outcome;
+    if (!as_written.query || as_written.query->is_from_topic || as_written.query->is_changes) return outcome;
     warn_of_plan(run, create.name, outcome);
     warn_of_hidden_fields(run, create.name, outcome);
     if (const record::StreamPtr source = present->stream(create.query->stream);

@@ -24,6 +24,7 @@
 #include "sql/row_plan.h"
 #include "statement/defining/id_changes.h"
 #include "statement/defining/protection.h"
+#include "statement/deleting/change_records.h"
 #include "statement/deleting/delete_search.h"
 #include "statement/deleting/full_disk.h"
 #include "statement/deleting/reach.h"
@@ -607,7 +608,7 @@ class Deletion {
     Status add_rebuilt(const RebuildPlan::Flow& one) {
         const apply::ViewDefinition& flow = *one.definition;
         const auto obstacle = std::ranges::find(obstacles_, flow.id, &apply::RebuildObstacle::flow);
-        std::string note = "unchanged";
+        std::string note = flow.type == apply::FlowType::change_stream ? "it gets the rows that change" : "unchanged";
         switch (obstacle == obstacles_.end() ? one.fate : RebuildPlan::Fate::kept) {
             case RebuildPlan::Fate::traced:
                 return add_traced(flow, one.events,
@@ -775,6 +776,10 @@ class Deletion {
                 continue;
             }
             search_.turn_to(flow->id);
+            if (flow->type == apply::FlowType::change_stream) {
+                TRY(search_changes(flow, *relation, origins));
+                continue;
+            }
             std::string why = statement_.keeps_results ? "KEEP RESULTS" : "add CASCADE";
             const std::size_t first_part = parts_.size();
             const auto follow_trace = [&]() -> Result<bool> {
@@ -821,6 +826,115 @@ class Deletion {
         }
         if (hidden > 0) add_note("", "flow", concat("not reached: ", hidden, " that this key does not see"));
         return {};
+    }
+
+    // ---- Streams of changes (change_records.h)
+
+    struct Changes {
+        apply::ViewPtr flow;
+        std::size_t part = 0;
+        // Of the records that the condition matches. If it does not fit the stream, the rows that change count.
+        std::optional<std::set<std::string>> keys = {};
+        std::int64_t first_new_offset = 0;
+    };
+
+    Status search_changes(const apply::ViewPtr& flow, const record::Stream& stream, const ColumnOrigins& origins) {
+        if (!statement_.cascade) {
+            add_note(stream.name, "stream",
+                     "it gets the rows that change. Not reached: its earlier records; add CASCADE");
+            return {};
+        }
+        Changes changes{flow, parts_.size()};
+        Doomed doomed{stream.name, "stream", stream.id};
+        const Status meaning = search_.names_places() ? Error{Errc::invalid_argument, "its offsets are others"}
+                                                      : search_.check_meaning(stream, translate_for(stream, origins));
+        const Result<std::string> fits =
+            search_.follow_join(*all_->source(parts_[0].doomed.name), stream, origins, meaning);
+        if (!fits && !is_unfit(fits.error())) return fits.error();
+        if (fits) changes.keys = TRY(search_.find_record_keys(stream, doomed));
+        const auto keeps_its_rows = [&](const auto& other) {
+            const apply::ViewDefinition& source = *other.value;
+            return source.id == flow->sources.at(0) && source.type == apply::FlowType::aggregation &&
+                   source.id != reached_.front() && !erased_.contains(source.id);
+        };
+        if (!fits && std::any_of(all_->views.begin(), all_->views.end(), keeps_its_rows)) {
+            add_note(stream.name, "stream", "not reached: it has the rows of a view that is not reached");
+            return {};
+        }
+        parts_.push_back({.doomed = std::move(doomed), .is_traced = !fits});
+        changes_.push_back(std::move(changes));
+        Doomed letters{concat(stream.name, sql::dead_letters_suffix), "dead letters", stream.id};
+        TRY(search_.find_dead_letters(stream, letters));
+        if (letters.count || !letters.note.empty()) parts_.push_back({std::move(letters)});
+        return search_connectors(stream, changes_.back().part);
+    }
+
+    // Calls `on_flow` with what each derived stream or table has made of these records.
+    Status trace_records(const apply::ViewDefinition& stream, const query::EventPlaces& records, const auto& on_flow) {
+        const std::vector<apply::ViewPtr> flows = flows_behind(*all_, stream.id);
+        if (flows.empty() || records.empty() || run_.context.disk == nullptr) return {};
+        EventTrace trace =
+            TRY(EventTrace::open(run_.context, {.name = {}, .kind = {}, .id = stream.id, .offsets = records}));
+        for (const apply::ViewPtr& flow : flows)
+            if ((flow->type == apply::FlowType::derived_stream || flow->type == apply::FlowType::derived_table) &&
+                visible_->source(flow->name) != nullptr)
+                TRY(on_flow(*flow, TRY(trace.follow(*flow))));
+        return {};
+    }
+
+    // Sets the offsets of its part, and returns its note.
+    Result<std::string> find_change_records(const Changes& changes) {
+        const ChangeRecords records(run_, *all_, *changes.flow);
+        ChangeRecords::Found found =
+            TRY(records.records_of(changes.keys ? *changes.keys : TRY(records.keys_from(changes.first_new_offset))));
+        std::map<std::string, query::EventPlaces> deletions{{changes.flow->name, found.tombstones}};
+        TRY(trace_records(*changes.flow, found.tombstones, [&](const auto& flow, const query::TracedEvents& traced) {
+            if (flow.kind == apply::FlowKind::stream) deletions[flow.name] = traced.events;
+            return Status();
+        }));
+        std::vector<std::string> notes;
+        if (!found.tombstones.empty() && !TRY(records.wait_for_readers(deletions))) {
+            notes.push_back(concat("not done yet: ", found.tombstones.size(),
+                                   " tombstones have the keys of deleted rows, because a consumer group or a sink has "
+                                   "not read them. Delete those keys again when it has, or compaction removes them"));
+            found.tombstones.clear();
+        }
+        if (changes.keys && found.present_rows > 0)
+            notes.push_back(concat("not reached: the last records of ", found.present_rows, " rows that stay"));
+        Doomed& doomed = parts_[changes.part].doomed;
+        std::ranges::merge(found.outdated, found.tombstones, std::back_inserter(doomed.offsets));
+        doomed.count = std::ssize(doomed.offsets);
+        return join_with(notes, "; ");
+    }
+
+    // After the stream's source has lost its rows.
+    Status erase_changes(const Changes& changes) {
+        const auto is_erasing = [this](ObjectId view) {
+            return apply::RefreshState::of(*run_.context.catalog.snapshot()->objects, view).is_erasing();
+        };
+        while (std::ranges::any_of(refreshed_, is_erasing) && !run_.context.stopping &&
+               run_.context.clock.monotonic_us() < run_.request.deadline_us())
+            pause_statement();
+        const bool is_early = std::ranges::any_of(refreshed_, is_erasing);
+        const std::string note = TRY(find_change_records(changes));
+        parts_[changes.part].doomed.note = is_early ? "not done yet: send the DELETE again after the refresh" : note;
+        const std::size_t first_part = parts_.size();
+        table_repairs_.clear();
+        // Rows that only changed meanwhile may be anybody's, so what flows have made of those stays.
+        const query::EventPlaces erased = changes.keys ? parts_[changes.part].doomed.offsets : query::EventPlaces();
+        TRY(trace_records(*changes.flow, erased, [this](const auto& flow, const query::TracedEvents& traced) -> Status {
+            const bool is_reached = flow.kind == apply::FlowKind::stream || TRY(plan_table_repair(flow, traced));
+            return is_reached && !traced.events.empty()
+                       ? add_traced(flow, traced, "what it has made of the records of a stream of changes")
+                       : Status();
+        }));
+        for (const log::Retract& repair : table_repairs_)
+            TRY(log_entry(repair));
+        for (const Part& part : std::span(parts_).subspan(first_part)) {
+            if (part.doomed.kind != "table") TRY(log_offsets(part.doomed));
+            if (part.erase) TRY(part.erase());
+        }
+        return log_offsets(parts_[changes.part].doomed);
     }
 
     // The response to a request with an Idempotency-Key quotes the events that were rejected.
@@ -975,6 +1089,8 @@ class Deletion {
             mark.statement = "TRUNCATE " + sql::quoted_if_needed(statement_.name);
         mark_ = catalog::mark_for_archive(*all_, mark);
         std::int64_t deleted = 0;
+        for (Changes& changes : changes_)
+            if (!changes.keys) changes.first_new_offset = TRY(ChangeRecords(run_, *all_, *changes.flow).end_offset());
         if (const Result<LogIndex> rebuilt = rebuild_ ? log_entry(*rebuild_) : LogIndex(); !rebuilt) {
             const Error& error = rebuilt.error();
             has_changed_ = error.code != Errc::conflict && error.code != Errc::building;
@@ -998,6 +1114,8 @@ class Deletion {
         }
         for (const ObjectId view : refreshed_)  // after their inputs, so that no run brings the values back
             TRY(erase_refreshed(view));
+        for (const Changes& changes : changes_)
+            TRY(erase_changes(changes));
         if (trim_) TRY(log_entry(*trim_));
         // No query finds what Kafka's DeleteRecords has hidden, or the staged batches of transactions that have ended.
         for (const Part& part : parts_)
@@ -1120,6 +1238,7 @@ class Deletion {
     std::optional<EventTrace> trace_;          // of CASCADE
     std::set<ObjectId> untraced_;              // the flows of which that may miss events
     std::vector<log::Retract> table_repairs_;  // of CASCADE
+    std::vector<Changes> changes_;             // of CASCADE
     std::optional<log::Retract> rebuild_;
     std::vector<apply::RebuildObstacle> obstacles_;
     std::set<ObjectId> scanned_;        // the flows whose rows and state apply goes through

@@ -220,6 +220,21 @@ Status DeleteSearch::find_offsets(const std::string& columns, Doomed& doomed) {
     return {};
 }
 
+// A tombstone has NULL in the columns of the value, which must not count as a match.
+Result<std::set<std::string>> DeleteSearch::find_record_keys(const record::Stream& stream, Doomed& doomed) {
+    const bool reads_value = std::ranges::any_of(
+        stream.schema.columns, [this](const record::Column& one) { return one.needs_value() && names(one.name); });
+    std::set<std::string> keys;
+    std::int64_t records = 0;
+    TRY(select("SELECT CAST(_key AS TEXT), count(*)" + from(sql::quoted_name(stream.name)),
+               concat(reads_value ? " AND _value IS NOT NULL" : "", " GROUP BY 1"), [&](const Values& row) {
+                   keys.emplace(row[0].text);
+                   records += row[1].integer;
+               }));
+    doomed.count = records;
+    return keys;
+}
+
 // Those that match, and all others of the rows that match.
 Status DeleteSearch::find_changes(const record::Stream& table, Doomed& doomed) {
     const std::string changes = sql::quoted_name(concat(table.name, apply::changes_suffix));

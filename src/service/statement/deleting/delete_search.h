@@ -97,6 +97,8 @@ class DeleteSearch {
 
     // Each adds to `doomed`, whose name it searches.
     Status find_events(Doomed& doomed) { return find_offsets("_partition, _offset", doomed); }
+    // The keys of the matching records in a stream of changes. It sets only the count of `doomed`.
+    Result<std::set<std::string>> find_record_keys(const record::Stream& stream, Doomed& doomed);
     Status find_changes(const record::Stream& table, Doomed& doomed);
     Status find_rows(Doomed& doomed, const record::Stream* shape);  // null: late rows. The keys must be listed
     Status find_dead_letters(Doomed& doomed) { return find_offsets("-1, id, message", doomed); }  // by their columns

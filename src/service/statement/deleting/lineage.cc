@@ -261,6 +261,7 @@ const ColumnOrigins& Lineage::add(const apply::ViewDefinition& flow) {
             break;
         case apply::FlowType::derived_stream:
         case apply::FlowType::waiting_stream:
+        case apply::FlowType::change_stream:
         case apply::FlowType::derived_table:
             list = derived_origins(flow, all_, known_, origins);
             break;

@@ -71,6 +71,7 @@ KeptData kept_data(const apply::Definitions& all, const apply::ViewDefinition& f
         case apply::FlowType::aggregation:
         case apply::FlowType::derived_stream:
         case apply::FlowType::waiting_stream:
+        case apply::FlowType::change_stream:
         case apply::FlowType::declared_table:
         case apply::FlowType::derived_table:
             break;
@@ -79,6 +80,9 @@ KeptData kept_data(const apply::Definitions& all, const apply::ViewDefinition& f
 }
 
 Status check_can_delete_from(const apply::Definitions& all, const apply::ViewDefinition& flow) {
+    if (flow.type == apply::FlowType::change_stream)
+        return make_error(Errc::conflict, "the records of ", flow.name,
+                          " follow from the rows of a view or a table: delete there, with CASCADE");
     switch (kept_data(all, flow)) {
         case KeptData::last_result:
             return make_error(Errc::conflict, "the next refresh of ", flow.name,
@@ -143,7 +147,7 @@ std::vector<apply::ViewPtr> joiners_on_arrival(const apply::Definitions& all, Ob
         if (flow->id == relation || std::ranges::find_first_of(flow->sources, rows) == flow->sources.end()) continue;
         if (flow->traits().follows_rows) {
             if (!flow->traits().is_recomputed) rows.push_back(flow->id);
-        } else if (flow->stream != relation) {
+        } else if (flow->stream != relation && flow->type != apply::FlowType::change_stream) {
             joiners.push_back(flow);
         }
     }

@@ -60,6 +60,8 @@ class RebuildPlanner {
             std::ranges::any_of(flow.sources, [this](ObjectId id) { return changed_.contains(id); });
         const bool is_spared = std::ranges::count(spared_, flow.id) > 0;
         if (!reads_changes) return Fate::unchanged;
+        // It writes the differences as new records, so the flows behind it lose nothing.
+        if (flow.type == apply::FlowType::change_stream) return Fate::unchanged;
         if (flow.traits().follows_rows) {
             const auto has_changed_rows = [&](const RebuildPlan::Flow& source) {
                 return source.definition->kind != apply::FlowKind::stream && changed_.contains(source.definition->id) &&

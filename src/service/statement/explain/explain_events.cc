@@ -299,6 +299,12 @@ class Explanation {
         switch (flow.type) {
             case apply::FlowType::refreshed_view:
                 return std::vector{TRY(explain_refreshed(inquiry_, flow, source))};
+            case apply::FlowType::change_stream:
+                return std::vector{Step{Fate::not_explained,
+                                        Basis::unknown,
+                                        concat("it has a record for each change of a row of ", source.relation->name),
+                                        {},
+                                        unknown}};
             case apply::FlowType::aggregation:
             case apply::FlowType::row_view:
                 if (source.rows.empty()) break;

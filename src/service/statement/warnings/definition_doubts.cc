@@ -52,7 +52,7 @@ std::optional<std::vector<DefiningSql>> defining_sql(const Context& context, con
     std::vector<DefiningSql> all;
     if (const auto* stream = std::get_if<sql::CreateStream>(&statement)) {
         if (stream->if_not_exists && present->source(stream->name) != nullptr) return std::nullopt;
-        if (!stream->query || stream->query->is_from_topic) return all;
+        if (!stream->query || stream->query->is_from_topic || stream->query->is_changes) return all;
         for (const sql::FlowQuery* select : stream->query->selects())
             all.push_back({select_text_of(*select), sql::RunBy::event_flow});
     } else if (const auto* view = std::get_if<sql::CreateView>(&statement)) {

@@ -36,7 +36,7 @@ Warnings doubts_of(const catalog::CatalogSnapshot& present, const sql::CreateStr
         return doubts;
     }
     Warnings doubts = bound_doubts(present, create);
-    if (create.query->is_from_topic) return doubts;
+    if (create.query->is_from_topic || create.query->is_changes) return doubts;
     const Result<sql::CreateStream> settled = apply::settle_flow(create, nullptr, streams_in(present), present.format);
     if (!settled) return doubts;
     add_all(doubts, json_key_doubts(settled.value()));

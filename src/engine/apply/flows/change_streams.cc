@@ -1,0 +1,59 @@
+// Streams AS CHANGES OF a view or a table (flow/change_writer.h): the part of Applier::Flows that makes them follow
+// when their source gets another definition.
+//
+// Such a stream is told that all rows are gone, and then of all present ones. It writes only what differs.
+#include "apply/flows/flows.h"
+#include "base/utf8.h"
+#include "planner/change_stream.h"
+
+#include <algorithm>
+#include <vector>
+
+namespace weir::apply {
+
+Status Applier::Flows::send_changes_again(View& view) {
+    view.changes->set_columns(view.output->def->schema, view.followed.at(0)->shape());
+    if (view.stopped()) return {};
+    TRY(view.changes->remove_all());
+    return seed(view);
+}
+
+Status Applier::Flows::follow_own_columns(Stream& stream, const record::Schema& before) {
+    if (stream.flow == nullptr || stream.flow->changes == nullptr) return {};
+    const bool is_same = std::ranges::equal(before.columns, stream.def->schema.columns, {},
+                                            &record::Column::stored_type, &record::Column::stored_type);
+    return is_same ? Status() : send_changes_again(*stream.flow);
+}
+
+Status Applier::Flows::extend_change_streams(const View& source, bool has_other_keep) {
+    for (View* const reader : std::vector(source.readers)) {
+        if (reader->changes == nullptr) continue;
+        const record::StreamPtr def = reader->output->def;
+        reader->changes->set_columns(def->schema, source.shape());
+        const Status extended = [&]() -> Status {
+            const sql::CreateStream present = TRY(stored_stream(def->name, def->statement));
+            sql::CreateStream next = TRY(settle_changes(present, &present, find_by_name()));
+            if (has_other_keep && def->schema.needs_keys()) retain_as_kept(next, *source.shape());
+            if (sql::definition(next) == sql::definition(present)) return {};
+            log::DefineStream define{def->id, def->version + 1, def->name, sql::definition(next)};
+            define.author.text = concat("-- ", def->name, " follows the new definition of ", source.name);
+            return self_.alter_stream(*reader->output, define);
+        }();
+        if (extended) continue;
+        if (extended.error().code == Errc::io || extended.error().code == Errc::disk_full) return extended;
+        log::Author author;
+        author.text = cut_utf8(concat("-- ", def->name, " did not follow the new definition of ", source.name, ": ",
+                                      extended.error().detail),
+                               log::Author::text_bytes_max);
+        self_.record_change(def->id, def->name, author);
+    }
+    return {};
+}
+
+// RETAIN counts from a record's arrival, and KEEP by event time. A row that the view still has must keep its record.
+Result<std::int64_t> Applier::Flows::first_needed_offset(const Stream& stream) {
+    if (stream.flow == nullptr || stream.flow->changes == nullptr || !stream.def->schema.needs_keys()) return INT64_MAX;
+    return stream.flow->changes->first_needed_offset();
+}
+
+}  // namespace weir::apply
