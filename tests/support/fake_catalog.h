@@ -195,6 +195,9 @@ class FakeCatalog : public catalog::Catalog {
     Result<catalog::Changed> rebuild(const sql::RebuildView&) override {
         return catalog::Changed{true, {}, LogIndex(24)};
     }
+    Result<catalog::Changed> resend(const sql::ResendUnmatched&) override {
+        return catalog::Changed{true, {}, LogIndex(25)};
+    }
     Result<catalog::Changed> flush(const sql::FlushView& s) override {
         if (s.name == "absent") return Error{Errc::not_found, "there is no view absent"};
         return catalog::Changed{true, {}, LogIndex(23)};

@@ -85,7 +85,7 @@ Status Applier::recover() {
     TRY(flows_->omissions.load(database_->connection()));
     for (const auto& [id, view] : views_)
         if (flows_->overlong_texts.since_ms(id) || flows_->unknown_zones.contains(id.packed()) ||
-            !flows_->omissions.warnings(id).empty())
+            flows_->omissions.has_any(id))
             tell_view(*view);
     TRY(ids_->recover_known_ids());
     return remove_unlisted_files();

@@ -356,7 +356,7 @@ Status Applier::write_view_rows(View& view) {
         if (TRY(flows_->overlong_texts.write(database_->connection(), view.id, view.op->removed_before_ms())))
             tell_view(view);
         TRY(remove_old_rows(view));
-        const auto counts = view.op->counts();
+        const auto counts = view.op->counts().without_retries(view.history.counts.retried);
         TRY(statements.put_view->run(id, null_unless(view.plan.row_per_group, view.op->groups_created()), counts.seen,
                                      counts.filtered, counts.windowed, counts.late, view.op->open_groups()));
         TRY(view.op->take_changed_windows([&](std::int64_t start_ms, std::uint64_t groups) {

@@ -232,6 +232,12 @@ class Applier::Sections {
         return answer({});
     }
 
+    Status operator()(const log::Resend& resend) {
+        View* view = find_view(resend.flow);
+        if (view == nullptr) return answer(Error{Errc::not_found, "the flow was dropped or replaced"});
+        return answer_or_stop(self_.flows_->resend(*view, resend));
+    }
+
     Status operator()(const log::StopFlow& stop) {
         if (View* view = find_view(stop.flow)) TRY(self_.flows_->stop_for_disk(*view, stop.node));
         return answer({});

@@ -143,6 +143,8 @@ class Recompute {
             found_.why_not = "it has REFRESH EVERY, so its rows are those of an earlier moment";
         } else if (erased && TRY(erased.value()->step())) {
             found_.why_not = "DELETE has removed some of its rows";
+        } else if (input_.view.history.counts.retried > 0) {
+            found_.why_not = "it has joined events after their arrival";
         } else if (input_.view.history.has_kept_rows()) {
             found_.why_not = "KEEP HISTORY has kept rows of events that are gone";
         } else if (input_.view.history.has_inherited_flush) {

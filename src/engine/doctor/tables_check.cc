@@ -235,7 +235,7 @@ class Comparison {
             } else if (!plan.rows) {
                 const auto op = TRY(
                     stream::open_aggregation(plan.joins.schema, plan.view.aggregation, state_, object_key('o', id)));
-                const stream::ViewCounts counts = op->counts();
+                const stream::ViewCounts counts = op->counts().without_retries(view.history.counts.retried);
                 row = fields_of(counts.seen, counts.filtered, counts.windowed, counts.late, op->open_groups());
                 add_watermarks(watermarks, id, *op, stream->second, plan.joins.schema.idle_after_ms, 0);
             }

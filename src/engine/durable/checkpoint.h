@@ -110,6 +110,7 @@ struct StreamRecord : StreamProgress {
 // Events. `seen` and `filtered` of a view are in its operator's state.
 struct FlowCounts {
     std::uint64_t seen = 0, filtered = 0, unmatched = 0;
+    std::uint64_t retried = 0;  // how often it has tried an event without a partner again. Format 11
 };
 
 // Kept of derived streams, tables, and views that join.

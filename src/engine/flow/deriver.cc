@@ -97,6 +97,8 @@ class Projection {
         return count + TRY(reject_before(UINT32_MAX, origins, log));
     }
 
+    ObjectId source() const { return source_; }
+
     void set_schemas(const record::Schema& source) {
         if (plan_.keeps_bytes) plan_.registered = source.registered;
     }
@@ -282,6 +284,7 @@ class RowDeriver final : public Deriver {
             passed += TRY(projection.write(joins_->batch(), joins_->rows(), joins_->events(),
                                            input.records.subspan(from), events.partition, log, joins_->omitted()));
             counts.unmatched += joins_->unmatched();
+            TRY(joins_->keep_unmatched(projection.source(), events, from));
             from += joined.value();
         }
         counts.seen += events.rows.size();

@@ -46,6 +46,7 @@ Status JoinedViews::change(ObjectId source, std::string_view key, const std::vec
     std::vector<std::string> scratch;
     TRY(view_key_values(table(source).definition(), key, parts, scratch));
     TRY(table(source).put(parts, row));
+    if (row != nullptr && on_new_row) TRY(on_new_row(source, parts));
     for (stream::Timeline* timeline : timelines_)
         TRY(spill_if_large(*timeline, drafts_));
     return {};

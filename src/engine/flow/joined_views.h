@@ -16,6 +16,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string_view>
 #include <vector>
 
@@ -39,6 +40,9 @@ class JoinedViews final : public Follower {
 
     Table& table(ObjectId view) { return *views_.at(view); }
     const std::vector<stream::Timeline*>& timelines() const { return timelines_; }
+
+    // Hears of the key of each row that it puts into a table. It may be empty.
+    std::function<Status(ObjectId view, std::span<const store::Value> key)> on_new_row;
 
   private:
     JoinedViews(stream::StateDrafts& drafts, WaitsAt waits_at) : drafts_(drafts), waits_at_(std::move(waits_at)) {}

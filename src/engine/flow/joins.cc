@@ -9,7 +9,8 @@
 namespace weir::apply {
 namespace {
 
-constexpr std::size_t joined_events_max = 1024;  // at once
+constexpr std::size_t joined_events_max = 1024;               // at once
+constexpr std::uint64_t path_factor = 0x9E37'79B9'7F4A'7C15;  // spreads the paths of nested elements. They are stored
 
 template <class T>
 void gather(std::vector<T>& values, const std::vector<std::uint32_t>& rows) {
@@ -75,6 +76,45 @@ Status Joins::order_tables(stream::StateDrafts& drafts) {
     return {};
 }
 
+void Joins::keep_unmatched_in(UnmatchedEvents& kept, const record::FingerprintKey& secret) {
+    kept_ = &kept;
+    secret_ = secret;
+}
+
+std::uint64_t Joins::hash_of_key(const Stage& stage) const {
+    // The time of a key belongs to its last column, which ASOF does not compare for equality.
+    const std::string key = stage.equal_parts() == 0 ? "" : stage.plan->is_asof ? key_.bytes : whole_key(key_);
+    return record::fingerprint(secret_, concat(&stage - stages_.data(), ":", key)).hi;
+}
+
+Status Joins::note_partner(ObjectId table, std::span<const store::Value> key) {
+    if (kept_ == nullptr || !kept_->has_waiting_events()) return {};
+    for (const Stage& stage : stages_) {
+        if (stage.plan->wait_ms == 0 || stage.plan->source.stream->id != table) continue;
+        bool has_key = key.size() >= stage.equal_parts();
+        for (std::size_t part = 0; part < stage.equal_parts() && has_key; ++part)
+            has_key = stage.table->add_to_key(key_, part, key[part]);
+        if (has_key) TRY(kept_->note_partner(hash_of_key(stage)));
+    }
+    return {};
+}
+
+Status Joins::keep_unmatched(ObjectId stream, const stream::PartitionRows& arrived, std::size_t from) {
+    const std::int64_t append_ms = arrived.append_time_ms;
+    for (auto& [event, missing] : missing_) {
+        for (MissingPartner& one : missing)
+            if (one.until_ms != 0) one.until_ms += append_ms;
+        for (const auto& [path, one] : unseen_)
+            missing.push_back(one);
+        const std::int64_t time_ms = arrived.columns->event_time_ms[arrived.rows[from + event]];
+        TRY(kept_->keep({stream, arrived.entry, arrived.partition,
+                         arrived.base_offset + static_cast<std::int64_t>(from + event), append_ms,
+                         record::is_stamped(time_ms) ? append_ms : time_ms, std::move(missing)}));
+    }
+    missing_.clear();
+    return {};
+}
+
 // What is too much for one event is too much for any run of events around it, so steps do not show in the result.
 Result<std::size_t> Joins::join(const record::ColumnBatch& batch, std::span<const std::uint32_t> events) {
     events_a_step_ = std::min(2 * events_a_step_ + 64, joined_events_max);
@@ -130,6 +170,13 @@ Status Joins::join_all(const record::ColumnBatch& batch, std::span<const std::ui
     is_dropped_.assign(events.size(), 0);
     is_unmatched_.assign(events.size(), 0);
     omitted_.clear();
+    missing_.clear();
+    path_of_.assign(events.size(), 0);
+    is_done_.assign(events.size(), retried_.empty() ? 0 : 1);
+    unseen_.clear();
+    for (const MissingPartner& one : retried_)
+        unseen_.emplace(one.path, one);
+    note_retried_rows();
     for (Stage& stage : stages_) {
         TRY(stage.probes.evaluate(batch_, rows_));
         std::vector<std::uint32_t> failed;
@@ -138,11 +185,25 @@ Status Joins::join_all(const record::ColumnBatch& batch, std::span<const std::ui
         TRY(stage.own.evaluate(batch_, failed));
         std::size_t next = 0;
         for (const store::Evaluated::Failure& failure : stage.probes.failures())
-            if (is_dropped_[failure.row] == 0 && stage.is_wanted(next++))
+            if (is_dropped_[failure.row] == 0 && stage.is_wanted(next++) && is_done_[failure.row] == 0)
                 omitted_[event_of_[failure.row]] = failure.why;
         TRY(stage.plan->kind == sql::Join::Kind::each ? expand(stage) : look_up(stage));
     }
+    if (!retried_.empty()) end_retry();
     return {};
+}
+
+// The elements of such a row are tried too.
+void Joins::note_retried_rows() {
+    for (std::size_t row = 0; !unseen_.empty() && row < batch_.rows; ++row)
+        if (unseen_.erase(path_of_[row]) > 0) is_done_[row] = 0;
+}
+
+// An element stays unseen if an earlier join has lost its partner since the last try. It is kept as it was.
+void Joins::end_retry() {
+    std::erase_if(rows_, [this](std::uint32_t row) { return is_done_[row] != 0; });
+    event_of_.resize(rows_.size());
+    if (!unseen_.empty()) missing_.try_emplace(0);
 }
 
 Status Joins::look_up(Stage& stage) {
@@ -151,7 +212,7 @@ Status Joins::look_up(Stage& stage) {
     std::vector<std::uint32_t> missing;
     for (std::size_t row = 0; row < batch_.rows; ++row) {
         bool has_key = is_dropped_[row] == 0;
-        const std::size_t equal_parts = planned.probes.size() - (planned.is_asof ? 1 : 0);
+        const std::size_t equal_parts = stage.equal_parts();
         for (std::size_t part = 0; part < equal_parts && has_key; ++part)
             has_key = stage.table->add_to_key(key_, part, stage.probes.at(row, part));
         std::string_view cells;
@@ -161,7 +222,8 @@ Status Joins::look_up(Stage& stage) {
                                         : stage.table->find(key_, false, stage.overlay));
         }
         TRY(stage.table->append_cells(cells, planned.source.stream->schema, batch_, planned.source.first, plan_.used));
-        if (has_key && cells.empty() && planned.needs_partner) missing.push_back(static_cast<std::uint32_t>(row));
+        if (has_key && cells.empty() && planned.needs_partner && is_done_[row] == 0)
+            missing.push_back(static_cast<std::uint32_t>(row));
         partner.present.push_back(cells.empty() ? 0 : 1);
         partner.number.push_back(1);
         TRY(check_size(batch_.rows));
@@ -169,7 +231,8 @@ Status Joins::look_up(Stage& stage) {
     TRY(note_missing_partners(stage, missing));
     if (!stage.rest.empty()) TRY(stage.rest.evaluate(batch_, rows_));
     for (const store::Evaluated::Failure& failure : stage.rest.failures())
-        if (partner.present[failure.row] != 0) omitted_[event_of_[failure.row]] = failure.why;
+        if (partner.present[failure.row] != 0 && is_done_[failure.row] == 0)
+            omitted_[event_of_[failure.row]] = failure.why;
     for (std::size_t row = 0; row < batch_.rows; ++row) {
         if (partner.present[row] != 0 && (stage.rest.empty() || stage.rest.at(row, 0).integer != 0)) continue;
         for (std::size_t c = planned.source.first; c <= planned.source.partner_column(); ++c)
@@ -182,8 +245,17 @@ Status Joins::look_up(Stage& stage) {
 
 Status Joins::note_missing_partners(Stage& stage, std::span<const std::uint32_t> rows) {
     TRY(stage.own.evaluate(batch_, rows));
-    for (std::size_t i = 0; i < rows.size(); ++i)
-        if (stage.is_wanted(i)) omitted_.emplace(event_of_[rows[i]], record::Omission::no_partner);
+    for (std::size_t i = 0; i < rows.size(); ++i) {
+        if (!stage.is_wanted(i)) continue;
+        if (kept_ == nullptr) {
+            omitted_.emplace(event_of_[rows[i]], record::Omission::no_partner);
+            continue;
+        }
+        const std::int64_t wait_ms = stage.plan->wait_ms;
+        for (std::size_t part = 0; wait_ms > 0 && part < stage.equal_parts(); ++part)
+            stage.table->add_to_key(key_, part, stage.probes.at(rows[i], part));
+        missing_[event_of_[rows[i]]].push_back({path_of_[rows[i]], wait_ms > 0 ? hash_of_key(stage) : 0, wait_ms});
+    }
     return {};
 }
 
@@ -218,7 +290,14 @@ void Joins::repeat_rows(std::size_t columns) {
     }
     gather(batch_.event_time_ms, expanded_);
     gather(event_of_, expanded_);
+    gather(is_done_, expanded_);
+    gather(path_of_, expanded_);
+    for (std::size_t row = 0, element = 0; row < expanded_.size(); ++row) {
+        element = row > 0 && expanded_[row] == expanded_[row - 1] ? element + 1 : 1;
+        path_of_[row] = path_of_[row] * path_factor + element;
+    }
     batch_.rows = expanded_.size();
+    note_retried_rows();
     is_dropped_.assign(batch_.rows, 0);
     rows_.resize(batch_.rows);
     std::iota(rows_.begin(), rows_.end(), 0);

@@ -3,6 +3,7 @@
 #include "base/text.h"
 
 #include <algorithm>
+#include <iterator>
 #include <set>
 
 namespace weir::apply {
@@ -10,8 +11,8 @@ namespace {
 
 using record::Omission;
 
-// Empty: its statement has asked for a join on arrival, so only an alert reports it.
-std::string omission_warning(Omission why) {
+// Empty: only an alert reports it.
+std::string omission_warning(Omission why, std::string_view alter) {
     constexpr std::string_view list = ". sys.omissions lists the events";
     switch (why) {
         case Omission::not_a_number:
@@ -28,7 +29,14 @@ std::string omission_warning(Omission why) {
             return concat("it lacks events that came after a KEEP had removed their windows from its source", list,
                           ". To count them, replace the source without its KEEP, and REBUILD this view FROM RETAINED");
         case Omission::no_partner:
-            break;
+            if (alter.empty()) break;
+            return concat("it lacks events whose partner has not been found", list, ". Add the missing rows, and run ",
+                          alter, " RESEND UNMATCHED EVENTS. With DISCARD in the place of RESEND, it forgets them");
+        case Omission::given_up:
+            return concat(
+                "it lacks events without a partner that had expired or were too many to keep. Compute it again, or "
+                "accept that with ",
+                alter, " DISCARD UNMATCHED EVENTS");
     }
     return {};
 }
@@ -57,10 +65,10 @@ std::vector<Omissions::Key> Omissions::keys_of(ObjectId flow) const {
     return keys;
 }
 
-std::vector<std::string> Omissions::warnings(ObjectId flow) const {
+std::vector<std::string> Omissions::warnings(ObjectId flow, std::string_view alter) const {
     std::vector<std::string> texts;
     for (const Key& key : keys_of(flow))
-        if (std::string text = omission_warning(key.second); !text.empty()) texts.push_back(std::move(text));
+        if (std::string text = omission_warning(key.second, alter); !text.empty()) texts.push_back(std::move(text));
     return texts;
 }
 
@@ -89,7 +97,8 @@ Result<bool> Omissions::add(store::Database& database, ObjectId flow, const reco
             continue;
         }
         if (insert == nullptr)
-            insert = TRY(database.prepare("INSERT OR IGNORE INTO _omitted_events VALUES (?1, ?2, ?3, ?4, ?5, ?6)"));
+            insert =
+                TRY(database.prepare("INSERT OR IGNORE INTO _omitted_events VALUES (?1, ?2, ?3, ?4, ?5, ?6, NULL)"));
         TRY(insert->run(key.first, record::omission_name(event.why), event.stream.packed(), event.partition,
                         event.offset, append_ms));
         count.listed += TRY(database.integer("SELECT changes()"));
@@ -107,10 +116,38 @@ Result<bool> Omissions::add(store::Database& database, ObjectId flow, const reco
     return keys_of(flow) != before;
 }
 
+Result<bool> Omissions::show(store::Database& database, ObjectId flow, KeptEvents kept, std::int64_t append_ms) {
+    const std::vector<Key> before = keys_of(flow);
+    const Key key{flow.packed(), Omission::no_partner}, given_up{flow.packed(), Omission::given_up};
+    const std::string rows = "_omitted_events" + omission_rows(key.first, key.second);
+    const auto [shown, is_first] = shown_.try_emplace(flow);
+    if (is_first) TRY(database.exec("DELETE FROM " + rows));
+    std::vector<KeptEvents::Event> gone, added;
+    std::ranges::set_difference(shown->second, kept.oldest, std::back_inserter(gone));
+    std::ranges::set_difference(kept.oldest, shown->second, std::back_inserter(added));
+    const auto remove =
+        TRY(database.prepare("DELETE FROM " + rows + " AND stream = ?1 AND partition = ?2 AND \"offset\" = ?3"));
+    for (const KeptEvents::Event& event : gone)
+        TRY(remove->run(event.stream.packed(), event.partition, event.offset));
+    const auto insert =
+        TRY(database.prepare("REPLACE INTO _omitted_events VALUES (?1, ?2, ?3, ?4, ?5, ?6, nullif(?7, 0))"));
+    for (const KeptEvents::Event& event : added)
+        TRY(insert->run(key.first, record::omission_name(key.second), event.stream.packed(), event.partition,
+                        event.offset, event.append_ms, event.waits_until_ms));
+    counts_[key] = {std::ssize(kept.oldest), kept.count - std::ssize(kept.oldest), append_ms};
+    if (counts_[given_up].unlisted != kept.given_up) counts_[given_up] = {0, kept.given_up, append_ms};
+    shown->second = std::move(kept.oldest);
+    TRY(store(database, key));
+    TRY(store(database, given_up));
+    return keys_of(flow) != before;
+}
+
 Result<bool> Omissions::expire(store::Database& database, ObjectId flow, std::int64_t before_ms) {
     bool has_changed = false;
     for (const Key& key : keys_of(flow)) {
-        if (counts_.at(key).last_ms >= before_ms) continue;
+        const bool is_shown =
+            shown_.contains(flow) && (key.second == Omission::no_partner || key.second == Omission::given_up);
+        if (is_shown || counts_.at(key).last_ms >= before_ms) continue;
         counts_.at(key) = {};
         TRY(store(database, key));
         has_changed = true;
@@ -134,10 +171,11 @@ Result<bool> Omissions::forget_events(store::Database& database, ObjectId flow, 
 }
 
 Status Omissions::inherit(store::Database& database, ObjectId flow, ObjectId old) {
+    shown_.erase(flow);
     for (const Key& from : keys_of(old)) {
         const Key key{flow.packed(), from.second};
         TRY(database.exec(concat("INSERT OR IGNORE INTO _omitted_events SELECT ", key.first,
-                                 ", reason, stream, partition, \"offset\", time FROM _omitted_events",
+                                 ", reason, stream, partition, \"offset\", time, waits_until FROM _omitted_events",
                                  omission_rows(from.first, from.second))));
         const Count inherited = counts_.at(from);
         Count& count = counts_[key];
@@ -149,6 +187,7 @@ Status Omissions::inherit(store::Database& database, ObjectId flow, ObjectId old
 }
 
 void Omissions::forget(ObjectId flow) {
+    shown_.erase(flow);
     for (const Key& key : keys_of(flow))
         counts_.erase(key);
 }

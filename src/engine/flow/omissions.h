@@ -13,20 +13,38 @@
 #include <cstdint>
 #include <map>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
 namespace weir::apply {
 
+// What a flow's UnmatchedEvents hold.
+struct KeptEvents {
+    struct Event {
+        LogIndex entry;
+        ObjectId stream;
+        PartitionNo partition = 0;
+        std::int64_t offset = 0, append_ms = 0, waits_until_ms = 0;
+        auto operator<=>(const Event&) const = default;
+    };
+    std::int64_t count = 0, given_up = 0;
+    std::vector<Event> oldest = {};
+};
+
 class Omissions {
   public:
     Status load(store::Database& database);  // errors, here and below: corrupt, io, disk_full
-    // Returns what the readers of a flow must know (ViewDefinition::wrong_results).
-    std::vector<std::string> warnings(ObjectId flow) const;
+    bool has_any(ObjectId flow) const { return !keys_of(flow).empty(); }
+    // Returns what the readers of a flow must know (ViewDefinition::wrong_results). `alter` begins the statement that
+    // resends its events without a partner, and is empty if it does not keep them.
+    std::vector<std::string> warnings(ObjectId flow, std::string_view alter) const;
 
     // These change tables, so a transaction is open. They return whether warnings() has changed.
     Result<bool> add(store::Database& database, ObjectId flow, const record::Omitted& found, std::int64_t append_ms);
-    // Forgets each reason that the flow last met before this append time.
+    // Takes the place of all that the flow has for `no_partner` and `given_up`.
+    Result<bool> show(store::Database& database, ObjectId flow, KeptEvents kept, std::int64_t append_ms);
+    // Forgets each reason that the flow last met before this append time, except those of show().
     Result<bool> expire(store::Database& database, ObjectId flow, std::int64_t before_ms);
     Result<bool> forget_events(store::Database& database, ObjectId flow, const log::Remove& removed);
     Status inherit(store::Database& database, ObjectId flow, ObjectId old);  // it keeps rows of the view `old`
@@ -43,6 +61,7 @@ class Omissions {
     Status store(store::Database& database, const Key& key);  // after a change of its count or its events
 
     std::map<Key, Count> counts_;
+    std::map<ObjectId, std::vector<KeptEvents::Event>> shown_;  // since the start, as _omitted_events has them
 };
 
 }  // namespace weir::apply

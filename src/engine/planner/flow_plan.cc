@@ -197,7 +197,9 @@ class FlowPlanner {
                 const std::size_t partner = planned.source.partner_column();
                 plan_.joins.used[partner] = true;
                 const std::string has_partner = sql::quoted_name(row_.schema().columns[partner].name);
-                planned.needs_partner = join.kind == Join::Kind::inner && !join.only_filters;
+                planned.needs_partner =
+                    join.kind == Join::Kind::inner && !join.only_filters && !join.discards_unmatched;
+                planned.wait_ms = join.wait_ms;
                 if (join.kind == Join::Kind::inner) has_partners = both(has_partners, has_partner);
                 if (join.kind == Join::Kind::left && join.only_filters)
                     has_partners = both(has_partners, has_partner + " IS NULL");

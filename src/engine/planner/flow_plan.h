@@ -33,7 +33,8 @@ struct JoinPlan {
     std::string rest_sql = {};  // the other conditions of ON; empty: none
     // The conditions of ON and WHERE that read only the event. One that fails them needs no partner. Empty: none.
     std::string own_sql = {};
-    bool needs_partner = false;  // it is an inner join, and no SEMI JOIN
+    bool needs_partner = false;  // it is an inner join, and neither SEMI JOIN nor DISCARD UNMATCHED
+    std::int64_t wait_ms = 0;    // as in sql::Join
 };
 
 struct JoinsPlan {

@@ -185,9 +185,10 @@ Status CatalogReader::explain_joins(ObjectId id, const std::vector<sql::Join>& j
         looks_up = true;
         lines.push_back(concat("joins ", join.name, join.is_asof ? " (its last row up to the given value)" : "",
                                "; an event without a partner ",
-                               join.kind != sql::Join::Kind::left ? "is filtered"
-                               : join.only_filters                ? "stays, and the others are filtered"
-                                                                  : "gets NULLs"));
+                               join.wait_ms > 0 ? "waits for " + record::format_duration(join.wait_ms)
+                               : join.kind != sql::Join::Kind::left ? "is filtered"
+                               : join.only_filters                  ? "stays, and the others are filtered"
+                                                                    : "gets NULLs"));
     }
     if (!looks_up) return {};
     for (const OwnedRow& row :

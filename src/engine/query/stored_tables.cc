@@ -139,11 +139,13 @@ std::vector<StoredTable> make_stored_tables() {
          "LEFT JOIN main._views v ON v.view = o.id WHERE o.kind = 'view' OR f.kind <> 'view'"},
         {"sys.omissions", RowsFrom::every_shard, Access::by_object,
          typed_columns("view TEXT, reason TEXT, count INTEGER, time TIMESTAMP, stream TEXT, partition INTEGER, "
-                       "offset INTEGER"),
+                       "offset INTEGER, waits_until TIMESTAMP"),
          "SELECT o.name AS view, e.reason AS reason, e.count AS count, e.time AS time, s.name AS stream, "
-         "e.partition AS partition, e.\"offset\" AS \"offset\" FROM (SELECT view, reason, 1 AS count, time, stream, "
-         "partition, \"offset\" FROM main._omitted_events UNION ALL SELECT view, reason, unlisted, time, NULL, NULL, "
-         "NULL FROM main._omissions WHERE unlisted > 0) e JOIN main._objects o ON o.id = e.view "
+         "e.partition AS partition, e.\"offset\" AS \"offset\", e.waits_until AS waits_until FROM (SELECT view, "
+         "reason, "
+         "1 AS count, time, stream, partition, \"offset\", waits_until FROM main._omitted_events UNION ALL "
+         "SELECT view, reason, unlisted, time, NULL, NULL, NULL, NULL FROM main._omissions WHERE unlisted > 0) e JOIN "
+         "main._objects o ON o.id = e.view "
          "LEFT JOIN main._objects s ON s.id = e.stream WHERE o.kind <> 'replacement'"},
         {"sys.watermarks", RowsFrom::every_shard, Access::by_object,
          typed_columns(

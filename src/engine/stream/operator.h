@@ -66,6 +66,12 @@ struct LateRow {
 // seen = filtered + windowed + late. A record that missed some of its windows is late.
 struct ViewCounts {
     std::uint64_t seen = 0, filtered = 0, windowed = 0, late = 0;
+
+    // The operator has been given filtered records again, this many times.
+    ViewCounts without_retries(std::uint64_t tries) const {
+        const std::uint64_t twice = tries < filtered ? tries : filtered;
+        return {seen - twice, filtered - twice, windowed, late};
+    }
 };
 
 // A row as the view's table is to have it: keys, aggregates, then computed columns, in plan order. `encoded_key` sorts

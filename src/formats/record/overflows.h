@@ -22,10 +22,11 @@ enum class Omission : std::uint8_t {
     no_partner,      // an inner join on arrival has found no row with its key
     closed_window,   // by a limit
     removed_window,  // by the KEEP of a rollup's source
+    given_up,        // it had no partner, and its flow could not keep it
 };
-constexpr std::array all_omissions{Omission::not_a_number,  Omission::not_a_time, Omission::not_a_boolean,
-                                   Omission::failed,        Omission::no_partner, Omission::closed_window,
-                                   Omission::removed_window};
+constexpr std::array all_omissions{Omission::not_a_number,   Omission::not_a_time, Omission::not_a_boolean,
+                                   Omission::failed,         Omission::no_partner, Omission::closed_window,
+                                   Omission::removed_window, Omission::given_up};
 std::string_view omission_name(Omission why);  // it is stored
 std::string_view omission_text(Omission why);  // "a text is not a number". Dead letters store it
 

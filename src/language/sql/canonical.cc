@@ -103,6 +103,8 @@ std::string joins_text_with(const std::string& alias, const std::vector<Join>& j
         if (join.only_filters) out += join.kind == Join::Kind::left ? " ANTI" : " SEMI";
         out += join.kind == Join::Kind::left && !join.only_filters ? " LEFT JOIN " : " JOIN ";
         out += concat(quoted_if_needed(join.name), when, join.alias == join.name ? "" : as, " ON ", join.on.sql);
+        if (join.wait_ms > 0) out += " WAIT " + record::format_duration(join.wait_ms);
+        if (join.discards_unmatched) out += " DISCARD UNMATCHED";
     }
     return out;
 }

@@ -42,6 +42,9 @@ struct Join {
     // partner.
     bool only_filters = false;
     bool says_arrival = false;  // FOR SYSTEM_TIME AS OF PROCTIME(), which only the definition of a view prints
+    // Of an inner join on arrival, behind its ON. Each implies `says_arrival`.
+    std::int64_t wait_ms = 0;         // WAIT; 0: it has none
+    bool discards_unmatched = false;  // DISCARD UNMATCHED
 };
 
 struct FlowItem {

@@ -209,6 +209,12 @@ struct RefreshView {
     std::string name;
 };
 
+// ALTER ... name RESEND UNMATCHED EVENTS, or DISCARD, of any flow.
+struct ResendUnmatched {
+    std::string name;
+    bool discards = false;
+};
+
 struct FlushView {
     std::string name;
 };

@@ -30,6 +30,8 @@ constexpr int flows_equal_queries = 12;
 constexpr int change_streams = 12;
 // An event for which an expression of a derived stream or table fails is a dead letter. Before, the value is NULL.
 constexpr int failures_are_dead_letters = 12;
+// An inner join on arrival keeps an event without a partner, and can try it again. Before, it only lists the event.
+constexpr int unmatched_events_kept = 12;
 // A rollup that adds up events also counts those whose window its source has removed.
 constexpr int rollups_count_late_events = 12;
 // TRY_CAST converts without counting a failure.

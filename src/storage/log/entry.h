@@ -23,6 +23,7 @@
 //             | definition version that it was decided under, u32
 //   tick:          stream u64     its quiet partitions' watermarks move with the entry's append time
 //   flush:         view u64       its watermarks move to the highest event time seen minus DELAY
+//   resend:        flow u64 | discards u8
 //   view live:     view u64       a view that was being built is read from here on
 //   object put:    kind | name | member...     of the catalog (shard 0); replaces the one of that kind and name
 //   claimed object put:   claim epoch u64 | the same
@@ -193,6 +194,12 @@ struct StopFlow {
     std::string node = {};  // that leader's name; empty: it is alone
 };
 
+// A flow tries its events without a partner again, or forgets them (flow/unmatched_events.h). Needs format 11.
+struct Resend {
+    ObjectId flow;
+    bool discards = false;
+};
+
 // The leader's clock followed a wall clock that was far ahead. What was appended before is younger than append times
 // say. One that ends in its entry's future was only seen: the leader follows it ten minutes later, a restart at once.
 struct Leap {
@@ -347,11 +354,11 @@ inline Leaps followed(std::vector<Leap> leaps, std::int64_t append_ms) {
     return std::make_shared<const std::vector<Leap>>(std::move(leaps));
 }
 
-using Section =
-    std::variant<BatchSection, CountsSection, CatalogPut, CatalogDrop, DefineStream, DefineView, DropStream, DropView,
-                 RenameStream, Retain, Tick, Flush, ViewLive, ObjectPut, ObjectDrop, Leap, Relayed, Produced,
-                 NewProducer, Trim, Remove, Compact, RaiseFormat, GroupGeneration, GroupEpoch, GroupCommit, GroupDrop,
-                 Transaction, StagingStep, ActivityRows, Erase, Mark, Undo, RenameView, Refresh, Retract, StopFlow>;
+using Section = std::variant<BatchSection, CountsSection, CatalogPut, CatalogDrop, DefineStream, DefineView, DropStream,
+                             DropView, RenameStream, Retain, Tick, Flush, ViewLive, ObjectPut, ObjectDrop, Leap,
+                             Relayed, Produced, NewProducer, Trim, Remove, Compact, RaiseFormat, GroupGeneration,
+                             GroupEpoch, GroupCommit, GroupDrop, Transaction, StagingStep, ActivityRows, Erase, Mark,
+                             Undo, RenameView, Refresh, Retract, StopFlow, Resend>;
 
 struct Entry {
     std::int64_t append_time_ms = 0;

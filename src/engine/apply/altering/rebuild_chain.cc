@@ -231,6 +231,7 @@ Status Applier::Flows::empty_flow(View& flow) {
     }
     TRY(self_.write_dirty_rows(flow));
     TRY(put_in_drafts(flow));
+    TRY(erase_unmatched(flow));
     if (flow.waiting)
         TRY(stream::put_in_drafts(self_.drafts_,
                                   [&flow](auto& changes) { return flow.waiting->collect_checkpoint(changes); }));

@@ -229,6 +229,9 @@ Status Applier::Flows::hand_over(View& old, View& next, const std::vector<log::R
         if (next.plan.revision > 0 || next.history.has_kept_rows()) {
             overlong_texts.inherit(next.id, old.id);
             TRY(inherit_omissions(old, next));
+            const bool takes_all = next.plan.revision > 0 && !keeps_buckets(next);
+            if (old.unmatched && next.unmatched)
+                TRY(next.unmatched->inherit(*old.unmatched, takes_all ? INT64_MAX : next.history.kept_before_ms));
             next.history.kept_results = old.history.kept_results;
             next.history.has_erased_groups = old.history.has_erased_groups;
             if (unknown_zones.contains(old.id.packed()) || old.overflows.zones > 0) next.overflows.zones++;

@@ -567,7 +567,10 @@ void Applier::tell_view(const View& view) {
     told.kept_before_ms = named.history.kept_before_ms;
     told.has_row_per_group = named.op && named.plan.row_per_group;
     told.wrong_results = named.wrong_results;
-    for (std::string& why : flows_->omissions.warnings(named.id))
+    const std::string alter =
+        concat("ALTER ", named.kind == FlowKind::view ? "MATERIALIZED VIEW" : upper_ascii(flow_kind_name(named.kind)),
+               " ", sql::quoted_if_needed(named.name));
+    for (std::string& why : flows_->omissions.warnings(named.id, named.unmatched ? alter : ""))
         told.wrong_results.push_back(std::move(why));
     if (const auto run = named.type == FlowType::refreshed_view ? RefreshState::of(objects_.all(), named.id).inherited
                                                                 : log::Refresh::Fault();

@@ -201,6 +201,7 @@ struct Applier::View {
     int semantics = 0;
     Stream* output = nullptr;                        // null for a view
     std::unique_ptr<Joins> joins;                    // null: it has none
+    std::unique_ptr<UnmatchedEvents> unmatched;      // null: it keeps none
     std::unique_ptr<stream::EventOperator> waiting;  // of a derived stream whose events wait, else null
     bool reorders = false;                           // its events leave the order of their times
     std::unique_ptr<Deriver> deriver;                // null for a view and a declared table

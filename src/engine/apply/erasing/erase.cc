@@ -167,6 +167,10 @@ Status Applier::Flows::forget_events(const log::Remove& removed) {
         return partition == removed.partition && range != removed.offsets.end() && range->from <= offset;
     };
     for (View* view : stream.views) {
+        if (view->unmatched) {
+            TRY(view->unmatched->forget(removed));
+            view->changed = view->touched = true;
+        }
         if (view->rows && view->rows->reads_clock() && !view->stopped()) {
             TRY(after_telling(*view, view->rows->forget_events(removed.stream, is_removed)));
             make_due(*view);

@@ -14,6 +14,7 @@
 //   row_times.cc      the clocks of row views, and the KEEP of rollups
 //   refreshed.cc      views whose rows the leader computes
 //   partial_joins.cc  flows that have joined events with a table that was being loaded again
+//   unmatched.cc      events without a partner that are tried again
 //   table_storage.cc  where the rows of tables are stored
 //
 // The files of altering/ have its methods for changed definitions, erasing/ those for DELETE, and
@@ -219,6 +220,14 @@ class Applier::Flows {
     Status write_omissions(View& view);  // in a row commit
     Status forget_omitted_events(const log::Remove& removed);
     Status inherit_omissions(View& old, View& next);
+
+    // ---- unmatched.cc. Errors of resend() are answers, except corrupt, io and disk_full.
+
+    Status open_unmatched(View& view);
+    Status erase_unmatched(View& view);  // it must be opened again before it runs
+    Status resend(View& view, const log::Resend& resend);
+    Status note_new_partners(View& view, Entry& entry);
+    Status retry_unmatched(View& view, Entry& entry, const OnRows& feed);
 
     // ---- late_events.cc
 

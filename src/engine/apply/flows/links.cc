@@ -175,7 +175,7 @@ Status Applier::Flows::open(View& view, FlowPlan plan) {
         view.queried.push_back(
             {source->id, self_.views_.contains(source->id) ? self_.views_.at(source->id).get() : nullptr});
     if (!view.rows) view.stream = plan.inputs.empty() ? view.id : plan.inputs[0]->id;
-    return {};
+    return open_unmatched(view);
 }
 
 Status Applier::Flows::prepare(View& view, FlowPlan plan) {

@@ -141,8 +141,9 @@ Status Applier::Flows::run(View& view, Entry& entry) {
         }));
     }
     if (view.op) {
-        TRY(read(*view.inputs[0], entry, view, false,
-                 [&](const stream::PartitionRows& rows, auto) { return aggregate(view, rows); }));
+        const OnRows feed = [&](const stream::PartitionRows& rows, auto) { return aggregate(view, rows); };
+        TRY(retry_unmatched(view, entry, feed));
+        TRY(read(*view.inputs[0], entry, view, false, feed));
         return fit(view);
     }
     if (view.deriver) TRY(derive(view, entry));
@@ -231,6 +232,7 @@ Status Applier::Flows::aggregate(View& view, const stream::PartitionRows& rows) 
     for (std::size_t from = 0; from < rows.rows.size();) {
         const std::size_t count = TRY(view.joins->join(*rows.columns, rows.rows.subspan(from)));
         view.history.counts.unmatched += view.joins->unmatched();
+        TRY(view.joins->keep_unmatched(view.inputs[0]->def->id, rows, from));
         stream::PartitionRows joined = rows;
         joined.base_offset += static_cast<std::int64_t>(from);
         for (const auto& [event, why] : view.joins->omitted())
@@ -340,12 +342,13 @@ Status Applier::Flows::derive(View& view, Entry& entry) {
     };
     const bool is_traced = !view.waiting && self_.format() >= since::retractions;
     for (std::size_t i = 0; i < view.inputs.size(); i++) {
-        TRY(read(*view.inputs[i], entry, view, true,
-                 [&](const stream::PartitionRows& rows, std::span<const record::Record> records) {
-                     if (view.is_skipped) return Status();
-                     if (is_traced) log.read_from(view.inputs[i]->def->id, rows.partition);
-                     return unless_skipped(view.deriver->process({i, rows, records}, log, view.history.counts));
-                 }));
+        const OnRows feed = [&](const stream::PartitionRows& rows, std::span<const record::Record> records) {
+            if (view.is_skipped) return Status();
+            if (is_traced) log.read_from(view.inputs[i]->def->id, rows.partition);
+            return unless_skipped(view.deriver->process({i, rows, records}, log, view.history.counts));
+        };
+        if (i == 0) TRY(retry_unmatched(view, entry, feed));
+        TRY(read(*view.inputs[i], entry, view, true, feed));
     }
     if (Status ended = unless_skipped(view.deriver->end_entry(log, view.history.counts)); !ended) {
         if (ended.error().code != Errc::too_large) return ended;
@@ -408,6 +411,7 @@ Status Applier::Flows::change_table(View& view, Entry& entry) {
     view.table->set_followed(!view.readers.empty());
     std::vector<stream::Timeline*> overlays;
     for (View* reader : changes.joined_by) {
+        if (!reader->build && reader->unmatched && reader->unmatched->has_waiting_events()) make_due(*reader);
         if (!reader->build) continue;
         overlays.push_back(reader->overlays.at(changes.def->id).get());
         reader->changed = true;

@@ -78,6 +78,10 @@ class StreamJoinPlanner {
                               join_.name +
                                   " is a stream, and SEMI JOIN and ANTI JOIN need a table: for the events "
                                   "without a partner, write LEFT JOIN ... WHERE its key IS NULL");
+        if (join_.wait_ms > 0 || join_.discards_unmatched)
+            return refusal_at(join_.position, join_.name +
+                                                  " is a stream, and WAIT and DISCARD UNMATCHED need a table: the "
+                                                  "interval in ON says how long an event waits");
         if (join_.is_asof) return refusal_at(join_.position, join_.name + " is a stream, and ASOF needs a table");
         for (const std::size_t side : {stream::left_side, stream::right_side}) {
             if (plan_.sides[side].schema.time_column() >= 0) continue;

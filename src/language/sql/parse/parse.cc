@@ -129,7 +129,18 @@ Result<Statement> parse_drop(Cursor& cursor) {
     return Statement(std::move(drop));
 }
 
+Result<Statement> parse_resend(Cursor& cursor) {
+    if (!cursor.accept({"STREAM"}) && !cursor.accept({"TABLE"})) TRY(cursor.expect({"MATERIALIZED", "VIEW"}));
+    ResendUnmatched resend{TRY(cursor.name("a flow"))};
+    resend.discards = cursor.sees({"DISCARD"});
+    cursor.next();
+    TRY(cursor.expect({"UNMATCHED", "EVENTS"}));
+    return Statement(std::move(resend));
+}
+
 Result<Statement> parse_alter(Cursor& cursor) {
+    if (cursor.peek(cursor.sees({"MATERIALIZED"}) ? 3 : 2).is_one_of({"RESEND", "DISCARD"}))
+        return parse_resend(cursor);
     if (cursor.sees_any({"STREAM", "TABLE"}) && cursor.peek(2).is_word("ACCEPT") && cursor.peek(3).is_word("PARTIAL")) {
         cursor.next();
         AlterView alter;
@@ -344,7 +355,7 @@ std::string without_literals(std::string_view text) {
 }
 
 bool is_read(const Statement& statement) {
-    static_assert(std::variant_size_v<Statement> == 19, "decide whether the new statement only reads");
+    static_assert(std::variant_size_v<Statement> == 20, "decide whether the new statement only reads");
     return std::holds_alternative<Select>(statement) || std::holds_alternative<Show>(statement) ||
            std::holds_alternative<ExplainEvents>(statement);
 }

@@ -72,6 +72,25 @@ Result<bool> parse_arrival(Cursor& cursor) {
     return true;
 }
 
+// What becomes of an event without a partner.
+Status parse_unmatched(Cursor& cursor, Join& join) {
+    if (!cursor.sees_any({"WAIT", "DISCARD"})) return {};
+    if (join.kind != Join::Kind::inner || join.only_filters)
+        return cursor.unsupported(upper_ascii(cursor.peek().text) +
+                                  " needs an inner JOIN, because only that keeps an event without a partner");
+    cursor.require(since::unmatched_events_kept);
+    join.says_arrival = true;
+    join.discards_unmatched = !cursor.accept({"WAIT"});
+    if (join.discards_unmatched) return cursor.expect({"DISCARD", "UNMATCHED"});
+    const Token& length = cursor.peek();
+    join.wait_ms = TRY(parse_fixed_length(cursor, "WAIT"));
+    if (join.wait_ms <= 0) return cursor.error(length, "WAIT needs a time above zero, such as 1h");
+    if (!cursor.sees({"DISCARD"})) return {};
+    return cursor.unsupported(
+        "an event stays on the list when its WAIT is over. To forget such events, run ALTER ... DISCARD UNMATCHED "
+        "EVENTS");
+}
+
 // What WITHIN says about a derived stream's LATENESS.
 struct JoinLateness {
     std::optional<std::int64_t> grace_ms, default_ms;
@@ -145,6 +164,7 @@ Result<bool> parse_join(Cursor& cursor, Join& join, JoinLateness* lateness) {
     const syntax::Expr* on = TRY(cursor.tree("the condition after ON"));
     TRY(refuse_aggregates(cursor, *on));
     join.on = cursor.placed(on->span);
+    TRY(parse_unmatched(cursor, join));
     if (interval.empty()) return true;
     const std::size_t end = join.on.sql.size();
     const bool has_or = on->kind == syntax::Kind::any_of;

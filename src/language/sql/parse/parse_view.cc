@@ -37,6 +37,17 @@ bool has_any_word(const Cursor& cursor, TokenSpan span, std::initializer_list<st
                                [words](const Token& token) { return token.is_one_of(words); });
 }
 
+// Returns the first clause that asks for a join on arrival, or else "".
+std::string_view arrival_clause(const Cursor& cursor, TokenSpan span) {
+    for (std::size_t at = span.first; at < span.last; ++at) {
+        const Token &word = cursor.token(at), &next = cursor.token(at + 1);
+        if (word.is_word("PROCTIME")) return "FOR SYSTEM_TIME AS OF PROCTIME()";
+        if (word.is_word("WAIT") && next.kind == TokenKind::duration) return "WAIT";
+        if (word.is_word("DISCARD") && next.is_word("UNMATCHED")) return "DISCARD UNMATCHED";
+    }
+    return {};
+}
+
 // The grammar of queries does not have the clauses of views, so their tokens say where a view's query ends.
 struct QueryBounds {
     std::size_t end = 0;                 // the token behind the query
@@ -237,15 +248,14 @@ Result<CreateView> parse_either_view(Cursor& cursor, std::size_t first, CreateVi
                                    (after.kind == TokenKind::end || after.is(";") || after.is_word("SEMANTICS")) &&
                                    has_window_with_time(tree, *query.value(), grouping.error());
     const bool follows_tables = has_any_word(cursor, {bounds.end, cursor.tokens().size()}, {"FOLLOW", "PAIRS"});
-    if (!query && has_any_word(cursor, span, {"PROCTIME"}) && traits.reads_clock)
-        return cursor.unsupported(cursor.token(first),
-                                  "a view that reads the clock cannot have FOR SYSTEM_TIME AS OF PROCTIME(). Leave "
-                                  "that out to join the present table");
-    if (!query && has_any_word(cursor, span, {"PROCTIME"}) && (is_ungrouped || follows_tables || !traits.is_plain()))
+    const std::string_view arrival = query ? "" : arrival_clause(cursor, span);
+    if (!arrival.empty() && traits.reads_clock)
+        return cursor.unsupported(cursor.token(first), concat("a view that reads the clock cannot have ", arrival,
+                                                              ". Leave that out to join the present table"));
+    if (!arrival.empty() && (is_ungrouped || follows_tables || !traits.is_plain()))
         return cursor.unsupported(
             cursor.token(first),
-            concat("FOR SYSTEM_TIME AS OF PROCTIME() belongs to a view that only groups one stream, or to a derived "
-                   "stream: ",
+            concat(arrival, " belongs to a view that only groups one stream, or to a derived stream: ",
                    is_ungrouped && !follows_tables && traits.is_plain()
                        ? concat("write CREATE STREAM ", quoted_if_needed(named.name), " AS ", cursor.text(span))
                        : "create that first, and read it in this view"));

@@ -476,7 +476,7 @@ Findings check_omissions(const Health& health, const State&) {
             now.name, " has left out ", people_count(now.omitted - before.omitted),
             " of its events or values. See why: SELECT * FROM sys.omissions WHERE view = ", sql::quote_string(now.name),
             now.without_partner > before.without_partner
-                ? ". If its join is meant to drop events without a partner, write SEMI JOIN, or LEFT JOIN with WHERE."
+                ? ". If its join is meant to drop events without a partner, write DISCARD UNMATCHED behind ON."
                 : "");
     });
 }

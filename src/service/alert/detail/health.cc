@@ -33,7 +33,7 @@ constexpr std::int64_t new_type_checks = 360;
 // Counts that nobody reads wait some seconds for the checkpoint. Below this limit, that would look like a silence.
 constexpr std::int64_t short_silence_ms = 30'000;
 
-Result<Counts> read_counts(store::Reader& reader) {
+Result<Counts> read_counts(store::Reader& reader, std::int64_t now_ms) {
     Counts counts;
     TRY(reader.query_internal(
         "SELECT o.id, o.name, c.stored + c.duplicate + c.dead_lettered + c.refused, c.dead_lettered, "
@@ -48,10 +48,13 @@ Result<Counts> read_counts(store::Reader& reader) {
     };
     TRY(reader.query_internal("SELECT stream, end_offset FROM _ends WHERE partition >= 0 ORDER BY stream, partition",
                               add_end));
+    // An event does not count until its WAIT is over. The unlisted ones are newer than the listed ones.
     TRY(reader.query_internal(
-        "SELECT o.id, o.name, o.state, v.seen, v.late, (SELECT sum(listed + unlisted) FROM _omissions WHERE view = "
-        "o.id), "
-        "(SELECT listed + unlisted FROM _omissions WHERE view = o.id AND reason = 'no_partner') "
+        "WITH due AS (SELECT view, reason, iif(waiting > 0, listed - waiting, listed + unlisted) AS n FROM (SELECT *, "
+        "(SELECT count(*) FROM _omitted_events e WHERE e.view = m.view AND e.reason = m.reason AND m.reason = "
+        "'no_partner' AND e.waits_until > ?1) AS waiting FROM _omissions m)) "
+        "SELECT o.id, o.name, o.state, v.seen, v.late, (SELECT sum(n) FROM due WHERE view = o.id), "
+        "(SELECT n FROM due WHERE view = o.id AND reason = 'no_partner') "
         "FROM _objects o LEFT JOIN _views v ON v.view = o.id WHERE o.kind = 'view' OR (o.kind = "
         "'stream' AND o.id IN (SELECT id FROM _flows))",
         [&](const Row& row) {
@@ -60,7 +63,8 @@ Result<Counts> read_counts(store::Reader& reader) {
                 std::string(row[1].text), state ? state.value() : apply::FlowState::stopped(state.error().detail),
                 row[3].integer,           row[4].integer,
                 row[5].integer,           row[6].integer};
-        }));
+        },
+        {store::Value::of(now_ms)}));
     return counts;
 }
 
@@ -551,7 +555,7 @@ Status read_shard_health(const Parts& parts, bool leads, Health& health) {
     TRY(reader->begin_snapshot());
     TRY(read_waits(*reader, *parts.statements.catalog.snapshot(), health));
     health.failed_refreshes = failed_refreshes_in(*parts.statements.catalog.snapshot());
-    health.add(TRY(read_counts(*reader)));
+    health.add(TRY(read_counts(*reader, health.now_ms)));
     health.limits.add(health.now_ms,
                       TRY(read_flow_limits(*reader, *parts.statements.catalog.snapshot(), copying_mirrors(parts))));
     health.largest.clear();

@@ -589,6 +589,13 @@ Outcome perform(const Run& run, const sql::FlushView& as_written) {
     return changed(run, run.context.catalog.flush(flush));
 }
 
+Outcome perform(const Run& run, const sql::ResendUnmatched& as_written) {
+    sql::ResendUnmatched resend = as_written;
+    if (auto absent = check_visible(run, "flow", resend.name, false)) return std::move(*absent);
+    if (!resend.discards) TRY(check_disk_space(run.context));
+    return changed(run, run.context.catalog.resend(resend));
+}
+
 // Connections belong to the whole server, so a limited key cannot use sinks and sources.
 Outcome perform(const Run& run, const sql::ChangeConnector& change) {
     const Status allowed = run.context.auth.check_unlimited(run.caller, "a sink or source");
