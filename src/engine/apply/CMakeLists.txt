@@ -6,7 +6,7 @@ room(apply LEVEL 8
           defining/claims.cc defining/decoding.cc defining/define.cc defining/stream_schemas.cc defining/topics.cc defining/trial.cc
           erasing/disk_cuts.cc erasing/erase.cc erasing/purge.cc erasing/repair.cc erasing/rewrites.cc erasing/upkeep.cc
           flows/build.cc flows/change_streams.cc flows/disk_waits.cc flows/limit_use.cc flows/links.cc flows/readers.cc flows/refreshed.cc
-          flows/late_events.cc flows/omitted.cc flows/unmatched.cc flows/partial_joins.cc flows/revive.cc flows/row_times.cc
+          flows/late_events.cc flows/omitted.cc flows/unmatched.cc flows/partial_joins.cc flows/revive.cc flows/rollups.cc flows/row_times.cc
           flows/step.cc flows/table_storage.cc flows/view.cc flows/waits.cc
           ids/dedup_ids.cc ids/id_changes.cc ids/known_ids.cc ids/repair_jobs.cc
           undo/past_deletions.cc undo/past_objects.cc undo/past_shard.cc undo/restored.cc undo/undo.cc undo/undo_resend.cc

@@ -52,6 +52,7 @@ struct ViewDefinition {
     bool has_row_per_group = false;  // see ViewPlan
     // Why some of its values may be wrong. Readers are warned, and its health stays as it is.
     std::vector<std::string> wrong_results = {};
+    bool has_purged_results = false;  // it counts events that DELETE ... KEEP RESULTS has removed
 
     FlowTraits traits() const { return traits_of(type); }
 };

@@ -234,7 +234,7 @@ std::string ViewRecord::encode() const {
     view_fields(out, *this);
     out(engines);
     const bool has_shown_by = !state.shown_by.empty() || history.counts.retried > 0;
-    const bool has_erasure_field = history.has_erased_groups || has_shown_by;
+    const bool has_erasure_field = history.has_erased_groups || history.has_purged_results() || has_shown_by;
     const bool has_spans = !history.kept_results.empty() || has_erasure_field;
     const bool has_sixth_fields = state.stopped_ms != 0 || history.has_inherited_flush || has_spans;
     const bool is_short = is_plain_view() && !history.has_kept_rows() && !has_sixth_fields;
@@ -246,7 +246,7 @@ std::string ViewRecord::encode() const {
     if (has_sixth_fields) out(state.stopped_ms, state.has_no_rows);
     if (history.has_inherited_flush || has_spans) out(history.has_inherited_flush);
     if (has_spans) out.list(history.kept_results, [&out](const TimeSpan& span) { out(span.first_ms, span.last_ms); });
-    if (has_erasure_field) out(history.has_erased_groups);
+    if (has_erasure_field) out(history.has_erased_groups, history.purged_through_ms);
     if (has_shown_by) out(state.shown_by);
     if (history.counts.retried > 0) out(history.counts.retried);
     return bytes;
@@ -268,7 +268,7 @@ Result<ViewRecord> ViewRecord::decode(std::string_view bytes) {
     if (in.goes_on()) in(record.state.stopped_ms, record.state.has_no_rows);
     if (in.goes_on()) in(record.history.has_inherited_flush);
     if (in.goes_on()) in.list(record.history.kept_results, [&in](TimeSpan& span) { in(span.first_ms, span.last_ms); });
-    if (in.goes_on()) in(record.history.has_erased_groups);
+    if (in.goes_on()) in(record.history.has_erased_groups, record.history.purged_through_ms);
     if (in.goes_on()) in(record.state.shown_by);
     if (in.goes_on()) in(record.history.counts.retried);
     if (!in.is_whole() || record.kind > FlowKind::table)

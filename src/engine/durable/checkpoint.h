@@ -124,6 +124,10 @@ struct FlowHistory {
     bool has_inherited_flush = false;         // it took over what FLUSH did to the view that it replaced. Format 6
     std::vector<TimeSpan> kept_results = {};  // of any view that reads events. Format 11
     bool has_erased_groups = false;           // DELETE has removed rows of this view, and not their events. Format 11
+    // DELETE ... KEEP RESULTS has removed events up to this event time, so their results cannot be computed again. Of a
+    // rollup, any value but INT64_MIN says that its source's events no longer give all its totals. Format 11.
+    std::int64_t purged_through_ms = INT64_MIN;
+    bool has_purged_results() const { return purged_through_ms != INT64_MIN; }
     bool has_kept_rows() const { return kept_before_ms != INT64_MIN; }
 };
 

@@ -27,7 +27,8 @@ std::string omission_warning(Omission why, std::string_view alter) {
                           ". Replace it by a view with fewer groups, or with LATENESS");
         case Omission::removed_window:
             return concat("it lacks events that came after a KEEP had removed their windows from its source", list,
-                          ". To count them, replace the source without its KEEP, and REBUILD this view FROM RETAINED");
+                          ". To count them, REBUILD the view that groups the stream. If they are still listed then, "
+                          "replace that view with a longer KEEP");
         case Omission::no_partner:
             if (alter.empty()) break;
             return concat("it lacks events whose partner has not been found", list, ". Add the missing rows, and run ",

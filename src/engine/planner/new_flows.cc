@@ -254,8 +254,8 @@ Status check_totals_stay(const Definitions& present, const sql::CreateView& sent
     const sql::RowPlan rows = view.is_row_view ? TRY(finder.plan(view)) : sql::RowPlan();
     if (!rows.shrinking.empty() && !asks_for_earlier_rules(sent)) {
         const record::Expiry& expiry = rows.shrinking[0];
-        return make_error(Errc::unsupported, "the totals of ", view.name, " would shrink when the KEEP of ",
-                          expiry.view, " removes windows, after ", record::format_duration(expiry.keep_ms),
+        return make_error(Errc::conflict, "the totals of ", view.name, " would shrink when the KEEP of ", expiry.view,
+                          " removes windows, after ", record::format_duration(expiry.keep_ms),
                           ". To go on counting those, ", rollup_advice(rows, expiry.view));
     }
     const ViewPtr old = present.flow(present.declared_name(view.name));

@@ -22,8 +22,7 @@ Status check_join_is_said(const Definitions& present, const sql::CreateView& sto
 Status check_means_its_query(const Definitions& present, const sql::CreateView& view);
 // The same, and a percentile, for the definition that ADD COLUMN makes. Errors: also unsupported.
 Status check_new_columns(const Definitions& present, const sql::CreateView& view);
-// Refuses a total that a KEEP would shrink, in this view or in one that reads it. Errors: unsupported,
-// conflict.
+// Refuses a total that a KEEP would shrink, in this view or in one that reads it. Errors: conflict.
 Status check_totals_stay(const Definitions& present, const sql::CreateView& view);
 
 // Refuses a derived table whose WHERE would leave a key's outdated row. `table` is `query` as it was settled. `stored`

@@ -65,6 +65,8 @@ std::string InputChange::text() const {
             return concat(name, " has been compacted");
         case Kind::kept_rows:
             return concat(name, " has rows that KEEP HISTORY has kept");
+        case Kind::purged:
+            return concat(name, " counts events that DELETE ... KEEP RESULTS has removed");
         case Kind::from_now:
             return concat(name, " was created FROM NOW");
         case Kind::joined:
@@ -81,6 +83,7 @@ std::vector<InputChange> input_changes(const Definitions& present, const ViewDef
     for (const ObjectId source : view.sources)
         if (const record::Stream* stream = upstream.events(source)) add_removals(*stream, past_of, changes);
     if (view.kept_before_ms != INT64_MIN) changes.push_back({InputChange::Kind::kept_rows, view.name});
+    if (view.has_purged_results) changes.push_back({InputChange::Kind::purged, view.name});
     const Result<sql::CreateView> stored = sql::stored_view(view.statement);
     const Past input = past_of(view.stream);
     // A row view follows the changes of what it joins.
@@ -137,6 +140,7 @@ std::vector<InputChange> missed_events(const Definitions& present, const ViewDef
     for (const ObjectId source : read_again)
         if (const record::Stream* stream = upstream.events(source)) add_removals(*stream, past_of, changes);
     if (old.kept_before_ms != INT64_MIN) changes.push_back({InputChange::Kind::kept_rows, old.name});
+    if (old.has_purged_results) changes.push_back({InputChange::Kind::purged, old.name});
     return changes;
 }
 

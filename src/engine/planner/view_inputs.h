@@ -26,7 +26,7 @@ using FindPast = std::function<Past(ObjectId)>;
 
 // One reason why a build cannot repeat what a view has done.
 struct InputChange {
-    enum class Kind : std::uint8_t { expired, compacted, kept_rows, from_now, joined };
+    enum class Kind : std::uint8_t { expired, compacted, kept_rows, purged, from_now, joined };
     Kind kind = Kind::expired;
     std::string name;                   // of the stream, of the view, or of what it joins
     std::int64_t until_ms = INT64_MAX;  // it concerns no event that was appended later
@@ -40,7 +40,7 @@ std::vector<InputChange> input_changes(const Definitions& present, const ViewDef
 ViewPtr changed_partner(const Definitions& present, const ViewDefinition& flow, const FindPast& past_of);
 
 // Returns the reasons why the view `next` would lack events that `old` has counted, or that its own streams
-// once had. They are of the first three kinds.
+// once had. They are of the first four kinds.
 std::vector<InputChange> missed_events(const Definitions& present, const ViewDefinition& old,
                                        const sql::CreateView& next, const FindPast& past_of);
 

@@ -140,7 +140,8 @@ Result<EntrySpan> JournalLookUp::entries_of(ObjectId stream, const EventPlaces& 
         for (const auto& [partition, offset] : {*first, *std::prev(end)}) {
             const std::optional<LoggedEvent> event = TRY(locate(stream, partition, offset));
             if (!event)
-                return Error{Errc::conflict, "some of these events have just expired: send the statement again"};
+                return Error{Errc::conflict,
+                             "some of these events have just expired or been deleted: send the statement again"};
             entries = {std::min(entries.first, event->index), std::max(entries.last, event->index)};
         }
     }

@@ -27,15 +27,19 @@ ObjectId stream_of_fault(const apply::CatalogObject& fault) {
 }
 
 std::string deleted_events_text(const CatalogSnapshot& present, const std::string& view, ObjectId read) {
+    // A rollup is corrected together with the view that it reads.
+    std::string rebuilt = view;
+    for (const auto& [name, flow] : present.views)
+        if (flow->id == read && flow->kind == apply::FlowKind::view) rebuilt = name;
     const record::StreamPtr stream = find_stream(present, {}, read);
     const bool is_derived = stream != nullptr && present.flow(stream->name) != nullptr;
     const std::string alter = "ALTER MATERIALIZED VIEW " + sql::quoted_if_needed(view);
-    return concat(
-        "the view ", view,
-        " still counts events that DELETE ... FORGET IDS has removed, and counts them twice once they are sent "
-        "again. ",
-        is_derived ? concat("Make sure that they are also deleted from ", stream->name, ". ") : "", "Run ", alter,
-        " REBUILD, or keep its rows with ", alter, " ACCEPT DELETED EVENTS");
+    return concat("the view ", view,
+                  " still counts events whose ids a DELETE has freed, and counts them twice once they are sent "
+                  "again. ",
+                  is_derived ? concat("Make sure that they are also deleted from ", stream->name, ". ") : "",
+                  "Run ALTER MATERIALIZED VIEW ", sql::quoted_if_needed(rebuilt), " REBUILD, or keep its rows with ",
+                  alter, " ACCEPT DELETED EVENTS");
 }
 
 std::string partial_join_text(const CatalogSnapshot& present, const apply::ViewDefinition& flow, ObjectId joined) {
@@ -45,8 +49,8 @@ std::string partial_join_text(const CatalogSnapshot& present, const apply::ViewD
     const std::string alter = concat("ALTER ", noun, ' ', sql::quoted_if_needed(flow.name));
     return concat("the ", apply::flow_kind_name(flow.kind), ' ', flow.name, " has joined events with ",
                   table != nullptr ? table->name : "a table", " before that had all its rows. When it has them, ",
-                  is_view ? concat("run ", alter, " REBUILD WITH CURRENT TABLES") : "drop the flow and create it again",
-                  ", or keep its results with ", alter, " ACCEPT PARTIAL JOINS");
+                  "run ", alter, " REBUILD WITH CURRENT TABLES", ", or keep its results with ", alter,
+                  " ACCEPT PARTIAL JOINS");
 }
 
 Result<Changed> drop_flow_fault(Catalog& catalog, const std::string& name, ObjectId flow) {

@@ -1,7 +1,7 @@
 // Faults of flows that are found outside of apply. They are logged as catalog objects, so all nodes report them alike.
 //
 //   "wait ID"      the leader has seen that the flow withholds a result for one partition
-//   "deleted ID"   the view still counts events that DELETE ... FORGET IDS has removed
+//   "deleted ID"   the view still counts events whose ids a DELETE has freed
 //   "joined ID"    the flow has joined events with a table that lacked its rows (definitions/partial_joins.h)
 //
 // ID is the flow's. So a fault survives a rename, and ends with a rebuild.

@@ -284,7 +284,7 @@ struct SectionFields {
         wire(s.stream, s.step);
         wire.list(s.removed, [&](auto& remove) { (*this)(remove); });
         wire(s.rebuilt, s.kept, s.erased);
-        refuse_if(s.step > Retract::Step::keep, "an entry retracts events in an unknown way");
+        refuse_if(s.step > Retract::Step::check_ids, "an entry retracts events in an unknown way");
     }
     void operator()(Of<Compact>& s) {
         wire(s.stream, s.partition);

@@ -245,9 +245,11 @@ constexpr std::size_t removed_ranges_max = 32'768;  // of one section
 // Tells flows that events are deleted (apply/erasing/repair.cc). It is alone in its entry. Needs format 11.
 struct Retract {
     enum class Step : std::uint8_t {
-        check,    // gives the answer that `rebuild` would give, and changes nothing
-        rebuild,  // removes the events and corrects the flows, or is refused as a whole
-        keep,     // comes before the Remove and Erase entries of any other DELETE
+        check,      // gives the answer that `rebuild` would give, and changes nothing
+        rebuild,    // removes the events and corrects the flows, or is refused as a whole
+        keep,       // comes before the Remove and Erase entries of any other DELETE
+        purge,      // the same for KEEP RESULTS, whose results must outlast a replacement
+        check_ids,  // is refused if dedup may still know the id of one of the events, and changes nothing
     };
     ObjectId stream;  // the DELETE's own
     Step step = Step::check;

@@ -83,9 +83,10 @@ def test_view_columns_plans_and_answers_say_what_becomes_of_the_rows():
         assert "only to later events" in steps["doubled"]["notice"] and not steps["v"]["notes"], steps
 
         server.sql("INSERT OR REPLACE INTO prices VALUES (1, 20)")
+        refuses(server, other, "v", "WITH CURRENT TABLES")
+        other += " WITH CURRENT TABLES"
         step = planned(server, other)["v"]
         assert step["rows"] == "may_differ" and "prices has changed" in step["notice"], step
-        assert "joined with prices as it is now" in step["notes"][0], step
         assert "prices has changed" in server.cli("apply", "-", "--dry-run", input=other.encode()).stderr.decode()
 
         wider = edited(script, "AS due", "AS due, count(*) AS sales")
@@ -97,8 +98,9 @@ def test_view_columns_plans_and_answers_say_what_becomes_of_the_rows():
         refuses(server, script, "v", "--allow-drop v")
         assert planned(server, script, "--allow-drop", "v")["v"]["rows"] == "lost"
 
-        notice, warnings = change(server, f"CREATE OR REPLACE MATERIALIZED VIEW v AS {view}")
-        assert "may differ, because prices has changed" in notice and "joined with prices" in warnings
+        assert b"WITH CURRENT TABLES" in server.sql_answer(f"CREATE OR REPLACE MATERIALIZED VIEW v AS {view}")[2]
+        notice, _ = change(server, f"CREATE OR REPLACE MATERIALIZED VIEW v AS {view} WITH CURRENT TABLES")
+        assert "may differ, because prices has changed" in notice
         assert server.sql("SELECT * FROM v ORDER BY g") == [[1, 40], [2, 2]]
         assert change(server, f"CREATE OR REPLACE MATERIALIZED VIEW v AS {view}") == ("", "")
         assert "are lost" in server.cli("sql", "DROP VIEW v").stderr.decode()

@@ -121,6 +121,8 @@ Status Applier::Flows::check_rebuilt_flow(View& flow, const FlowPlan& plan, std:
             TRY(check_results(flow, *feeder->second, !plan.rows));
         }
     }
+    if (flow.history.has_purged_results() && !allowed.from_retained)
+        return refuse(" has results of events that are gone. If you no longer need them, add FROM RETAINED at the end");
     for (const record::StreamPtr& input : plan.inputs) {
         if (is_in_chain(input->id) || allowed.from_retained) continue;
         const Past past = past_of(input->id);
@@ -216,7 +218,6 @@ void Applier::Flows::restart_stream(Stream& stream, bool moves_groups) {
     self_.touch(stream);
 }
 
-// No flow of the chain is linked, so none is told of the rows that go.
 Status Applier::Flows::empty_flow(View& flow) {
     self_.purge_->note_removed(flow.id);
     if (flow.kind != FlowKind::stream) self_.rewrites_->note_removal(flow.id);
@@ -276,12 +277,8 @@ Status Applier::Flows::open_emptied(View& flow) {
 
 // `old_journal`: that of its stream. The ticks and flushes there have closed windows of the flows behind it.
 Status Applier::Flows::fill_again(View& flow, const log::JournalState& old_journal) {
-    Entry now{.index = self_.applied(), .append_ms = self_.last_append_ms()};
     TRY(self_.flush_logs());
-    if (flow.rows) {
-        TRY(feed_stored_events(flow));
-        return step(flow, now);
-    }
+    if (flow.rows) return feed_stored_events(flow);
     TRY(self_.rewrites_->finish_for(flow));
     Stream* const output = flow.output;
     const log::JournalOptions options = output != nullptr ? self_.journal_options(*output->def) : log::JournalOptions();
@@ -297,7 +294,7 @@ Status Applier::Flows::fill_again(View& flow, const log::JournalState& old_journ
     }
     TRY(make_live(flow));
     if (!self_.writes_rows()) flow.overflows = {};  // view.db has them already
-    if (output == nullptr) return step(flow, now);
+    if (output == nullptr) return {};
     TRY(self_.flush_logs());
     output->journal->set_options(options);
     for (PartitionNo p = 0; p < std::ssize(output->partitions); ++p)
@@ -305,6 +302,38 @@ Status Applier::Flows::fill_again(View& flow, const log::JournalState& old_journ
                                 " WHERE stream = ", flow.id.packed(), " AND partition = ", p,
                                 " AND committed = ", INT64_MIN));
     return publish(flow);
+}
+
+// Other readers of these flows stay linked, and are told of their rows as of any other change.
+Status Applier::Flows::compute_again(std::span<View* const> flows, bool moves_groups) {
+    TRY(self_.flush_logs());
+    std::map<ObjectId, log::JournalState> old_journals;
+    std::map<ObjectId, std::vector<stream::PartitionWatermark>> flushed;  // no journal has these flushes
+    for (View* flow : flows) {
+        unlink(*flow);
+        if (flow->op && flow->history.has_inherited_flush) flushed[flow->id] = flow->op->partitions();
+    }
+    for (View* flow : flows) {
+        TRY(empty_flow(*flow));
+        if (flow->output == nullptr) continue;
+        old_journals[flow->id] = flow->output->journal->state();
+        restart_stream(*flow->output, moves_groups);
+    }
+    for (View* flow : flows)
+        TRY(open_emptied(*flow));
+    for (View* flow : flows) {
+        TRY(fill_again(*flow, old_journals[flow->id]));
+        for (PartitionNo p = 0; flushed.contains(flow->id) && p < std::ssize(flushed[flow->id]); ++p) {
+            flow->op->raise_watermark(p, flushed[flow->id][static_cast<std::size_t>(p)].raised_ms);
+            flow->history.has_inherited_flush = true;
+        }
+        Entry now{.index = self_.applied(), .append_ms = self_.last_append_ms()};
+        if (flow->output == nullptr) TRY(step(*flow, now));
+        make_due(*flow);
+        for (const View* querier : queriers_of(flow->id))
+            TRY(refresh({.view = querier->id, .step = log::Refresh::Step::ask}));
+    }
+    return {};
 }
 
 Status Applier::Flows::rebuild_chain(Stream& stream, const log::DefineStream& define) {
@@ -316,26 +345,8 @@ Status Applier::Flows::rebuild_chain(Stream& stream, const log::DefineStream& de
     std::ranges::sort(chain, {}, [](const View* flow) { return std::pair(flow->chain_length(), flow->id); });
     TRY(prefixed(check_chain(chain, define), "REBUILD of ", define.name, " has changed nothing: "));
     TRY(self_.alter_stream(stream, define));
-    const auto change_all = [&]() -> Status {
-        std::map<ObjectId, log::JournalState> old_journals;
-        for (View* flow : chain)
-            unlink(*flow);
-        for (View* flow : chain) {
-            TRY(empty_flow(*flow));
-            if (flow->output == nullptr) continue;
-            old_journals[flow->id] = flow->output->journal->state();
-            restart_stream(*flow->output, define.rebuild->moves_consumers);
-        }
-        for (View* flow : chain)
-            TRY(open_emptied(*flow));
-        for (View* flow : chain) {
-            TRY(fill_again(*flow, old_journals[flow->id]));
-            for (const View* querier : queriers_of(flow->id))
-                TRY(refresh({.view = querier->id, .step = log::Refresh::Step::ask}));
-        }
-        return {};
-    };
-    return as_failure_of_node(change_all(), concat("rebuilding ", define.name, ": "));
+    return as_failure_of_node(compute_again(chain, define.rebuild->moves_consumers),
+                              concat("rebuilding ", define.name, ": "));
 }
 
 }  // namespace weir::apply

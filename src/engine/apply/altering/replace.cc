@@ -163,6 +163,7 @@ Status Applier::Flows::check_events_kept(const View& old, const sql::CreateView&
          missed_events(self_.present_, *self_.present_.flow(old.name), create, find_past())) {
         const bool may_keep = can_keep && change.kind != InputChange::Kind::compacted;
         if (may_keep && create.keeps_history) continue;
+        if (change.kind == InputChange::Kind::purged && create.rebuilds) continue;  // that is how such results go
         return make_error(Errc::conflict, create.rebuilds ? "REBUILD" : "OR REPLACE", " recomputes the rows of view ",
                           old.name, ", and ", change.text(),
                           ": rows would be lost. Add FROM RETAINED if you no longer need them",
@@ -186,6 +187,9 @@ Status Applier::Flows::check_replaceable(const View& old, const sql::CreateView&
     }
     if (create.revision > 0) TRY(check_carried(old, plan, create.keeps_history));
     if (create.revision == 0 || create.keeps_history) TRY(check_events_kept(old, create, plan));
+    if (self_.format() >= since::chain_rebuilds && create.revision == 0 && !create.keeps_history &&
+        !create.from_retained)
+        TRY(check_rollups_follow(old));
     // How far a build is differs between replicas. No other one can begin, because check_followed() refuses that.
     for (const View* reader : old.readers) {
         if (reader->build)
@@ -201,6 +205,7 @@ Result<std::int64_t> Applier::Flows::kept_before_ms(const View& old, const sql::
     std::int64_t removed_ms = old.inputs.at(0)->highest_removed_ms(), kept_ms = INT64_MIN;
     if (self_.format() >= since::replace_checks_old_inputs) {
         kept_ms = old.history.kept_before_ms;
+        removed_ms = std::max(removed_ms, old.history.purged_through_ms);
         for (const InputChange& change :
              missed_events(self_.present_, *self_.present_.flow(old.name), create, find_past()))
             if (const record::StreamPtr stream = self_.present_.stream(change.name))
@@ -234,6 +239,7 @@ Status Applier::Flows::hand_over(View& old, View& next, const std::vector<log::R
                 TRY(next.unmatched->inherit(*old.unmatched, takes_all ? INT64_MAX : next.history.kept_before_ms));
             next.history.kept_results = old.history.kept_results;
             next.history.has_erased_groups = old.history.has_erased_groups;
+            if (next.plan.revision > 0) next.history.purged_through_ms = old.history.purged_through_ms;
             if (unknown_zones.contains(old.id.packed()) || old.overflows.zones > 0) next.overflows.zones++;
         }
         if (next.plan.revision > 0)

@@ -78,7 +78,9 @@ std::int64_t Applier::Flows::first_whole_window_ms(const View& old, const std::v
     std::int64_t highest_ms = INT64_MIN;
     for (const InputChange& change : changes) {
         highest_ms = std::max(highest_ms, input.highest_removed_ms());
-        if (change.kind != InputChange::Kind::expired && change.kind != InputChange::Kind::kept_rows)
+        if (change.kind == InputChange::Kind::purged)
+            highest_ms = std::max(highest_ms, old.history.purged_through_ms);
+        else if (change.kind != InputChange::Kind::expired && change.kind != InputChange::Kind::kept_rows)
             highest_ms = std::max(highest_ms, input.highest_time_until_ms(change.until_ms));
     }
     const stream::Windows& windows = old.plan.aggregation.windows;

@@ -12,6 +12,7 @@
 #include "definitions/sink_holds.h"
 #include "definitions/tables.h"
 #include "durable/field_sampler.h"
+#include "planner/new_flows.h"
 #include "planner/refresh.h"
 #include "planner/replace_view.h"
 #include "record/time.h"
@@ -334,6 +335,9 @@ Status Applier::define_view(const log::DefineView& define, std::int64_t append_m
     const bool reads_events = alters ? TRY(flows_->date_new_columns(replaced, create, append_ms)) : !create.from_now;
     if (alters) plan = TRY(plan_flow(*root, create, flows_->find_by_name()));
     TRY(replaced != nullptr ? flows_->check_replaceable(*replaced, create, plan) : flows_->check_count());
+    // The catalog has checked this, but another statement may have come in between.
+    const bool is_new_rule = format() >= since::chain_rebuilds && start == nullptr;
+    if (is_new_rule) TRY(check_totals_stay(present_, create));
 
     auto view = std::make_unique<View>();
     if (replaced != nullptr && create.keeps_history)
@@ -387,7 +391,8 @@ Status Applier::define_view(const log::DefineView& define, std::int64_t append_m
     });
     record_change(root->id, define.name, define.author);
     tell_view(present);
-    TRY(flows_->seed(present));
+    TRY(is_new_rule && !create.from_retained && replaced == nullptr ? flows_->seed_new_view(present)
+                                                                    : flows_->seed(present));
     if (present.type == FlowType::refreshed_view) return flows_->ask_for_first_run(present);
     return stands_by && !building ? finish_replacement(present) : Status();
 }
@@ -397,15 +402,18 @@ Status Applier::define_view(const log::DefineView& define, std::int64_t append_m
 // here too.
 Status Applier::finish_replacement(View& view) {
     View& old = *view.replaces;
+    const sql::CreateView create = TRY(sql::stored_view(view.statement));
     const Status carried = view.plan.revision > 0
                                ? flows_->check_carried(old, TRY(flows_->plan_again(view)), Flows::keeps_buckets(view))
-                               : Status();
+                           : format() >= since::chain_rebuilds ? check_totals_stay(present_, create)
+                                                               : Status();
+    const bool has_all_events = missed_events(present_, *present_.flow(old.name), create, flows_->find_past()).empty();
     const Result<std::vector<log::Restated>> readers =
         view.state.is_stopped() ? Error{Errc::conflict, view.state.text()}
         : !carried              ? carried.error()
         : old.readers.empty() && flows_->queriers_of(old.id).empty()
             ? Result<std::vector<log::Restated>>(std::vector<log::Restated>())
-            : check_replacement(present_, *present_.flow(old.name), TRY(sql::stored_view(view.statement)));
+            : check_replacement(present_, *present_.flow(old.name), create);
     const ObjectId gone = readers ? old.id : view.id;
     if (readers) {
         old.replacement = view.replaces = nullptr;
@@ -423,7 +431,7 @@ Status Applier::finish_replacement(View& view) {
     if (!readers) return {};
     exec_later(concat("UPDATE _objects SET kind = 'view', name = ", store::quote_text(view.name),
                       " WHERE id = ", view.id.packed()));
-    return {};
+    return format() >= since::chain_rebuilds ? flows_->pass_to_rollups(view, has_all_events) : Status();
 }
 
 Status Applier::check_unread(const View& view) const {
@@ -565,6 +573,7 @@ void Applier::tell_view(const View& view) {
     told.as_table = named.as_table;
     told.created_at_ms = named.created_at_ms;
     told.kept_before_ms = named.history.kept_before_ms;
+    told.has_purged_results = named.history.has_purged_results() && !named.is_rollup();
     told.has_row_per_group = named.op && named.plan.row_per_group;
     told.wrong_results = named.wrong_results;
     const std::string alter =

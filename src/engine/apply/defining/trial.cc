@@ -99,6 +99,7 @@ Status Applier::adopt(const Definitions& all, const std::map<ObjectId, Past>& pa
         if (copy == views_.end()) continue;
         if (flow.value->state.is_stopped()) copy->second->state = flow.value->state;
         copy->second->history.kept_before_ms = flow.value->kept_before_ms;
+        if (flow.value->has_purged_results) copy->second->history.purged_through_ms = INT64_MIN + 1;
         const std::optional<CustomerAccess> access = CustomerAccess::find(*all.objects, flow.value->id);
         copy->second->history.was_replaced = access && access->has_older_rows;
         tell_view(*copy->second);

@@ -193,7 +193,7 @@ struct Applier::View {
     FlowState state;
     ViewPlan plan;
     std::unique_ptr<stream::Operator> op;  // of a view
-    record::Schema op_schema;              // of the rows that `op` is fed, if it has a KEEP
+    record::Schema op_schema;              // of the rows that `op` is fed
     std::vector<Stream*> inputs, tables;
     // By input: the columns that it was planned with, if ALTER has since moved or changed some that it does not read.
     std::map<ObjectId, record::Schema> planned_columns;

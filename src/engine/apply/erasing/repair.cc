@@ -6,6 +6,7 @@
 //
 //   a view that groups a stream   forgets the groups of the events, and counts their remaining events again
 //   a derived table               forgets the keys of the changes, and applies their remaining changes again
+//                                 If their window is closed, it is computed again with its rollups (flows/rollups.cc)
 //   a row view over events        is computed again as a whole
 //
 // All keep their ids, watermarks and late events, and tell their readers of the rows as of any other change. Each node
@@ -32,6 +33,8 @@ namespace {
 
 constexpr std::size_t repaired_key_bytes_max = 128 * limits::mib, repaired_key_overhead = 80;
 constexpr std::size_t recounted_rows_a_step = 4096;
+constexpr const char* has_kept_results =
+    "an earlier DELETE has left it different from the stored events, until ALTER MATERIALIZED VIEW ... REBUILD";
 
 using OffsetRanges = std::vector<log::OffsetRange>;  // ascending, and apart
 
@@ -82,6 +85,8 @@ struct Applier::Flows::Repair {
     std::map<std::string, Key, std::less<>> keys = {};  // of the groups or rows that the deleted events belong to
     std::size_t key_bytes = 0;                          // also those of the earlier repairs of its entry
     std::vector<TimeSpan> spans = {TimeSpan()};         // all events of those have their times in them
+
+    bool is_whole = false;  // the view is computed again with its rollups
 
     bool has_too_many_keys() const { return key_bytes > repaired_key_bytes_max; }
     void add_key(std::string_view key) {
@@ -183,7 +188,7 @@ Status Applier::Flows::check_retraction(const log::Retract& retract) const {
         if (found == self_.streams_.end()) return changed;
         Stream& stream = *found->second;
         if (build_that_needs(stream) != nullptr) return is_built;
-        if (retract.step != log::Retract::Step::keep && !std::ranges::all_of(stream.views, is_named)) return changed;
+        if (retract.step <= log::Retract::Step::rebuild && !std::ranges::all_of(stream.views, is_named)) return changed;
         bool is_sound = places.emplace(remove.stream, remove.partition).second && !remove.offsets.empty() &&
                         remove.partition >= dead_letter_partition && remove.partition < std::ssize(stream.partitions);
         std::int64_t end = 0;
@@ -200,6 +205,24 @@ Status Applier::Flows::check_retraction(const log::Retract& retract) const {
         }
     }
     return {};
+}
+
+// Errors: conflict, if one of the events may be in a bucket of ids that has not expired.
+Status Applier::Flows::check_ids_expired(const log::Retract& retract) {
+    const EventRanges deleted = retracted_from(retract, retract.stream);
+    if (deleted.empty()) return {};
+    const Stream& stream = *self_.streams_.at(retract.stream);
+    JournalWalk journal(self_.disk_, stream.dir, stream.journal->state());
+    return journal.for_each(no_more_records, [&](const log::JournalRecord& record) -> Status {
+        const std::int64_t bucket = dedup::bucket_of(record.append_time_ms, stream.def->schema.dedup_within_ms);
+        if (bucket + std::int64_t{stream.buckets_behind} <= stream.expired_bucket) return {};
+        for (const log::JournalBatch& batch : record.batches)
+            if (const auto ranges = deleted.find(batch.partition);
+                ranges != deleted.end() &&
+                has_offset_in(ranges->second, {batch.base_offset, batch.base_offset + batch.count}))
+                return Error{Errc::conflict, "their ids may still be known"};
+        return {};
+    });
 }
 
 // Finds the groups of a view that the events belong to. Returns why they cannot be counted again, or else "".
@@ -235,8 +258,13 @@ Result<std::string> Applier::Flows::plan_recount(Repair& repair, const EventRang
             const auto has_it_expired = [&span](const View* reader) {
                 return reader->is_rollup() && span.first_ms < reader->rows->progress().expired_before_ms;
             };
-            if (!view.op->has_taken_all(span.first_ms) || std::ranges::any_of(view.readers, has_it_expired))
-                return concat("its window that starts at ", record::format_rfc3339(span.first_ms), " is closed");
+            if (!view.op->has_taken_all(span.first_ms) || std::ranges::any_of(view.readers, has_it_expired)) {
+                repair.is_whole = can_recompute_unnoticed(view);
+                if (!repair.is_whole)
+                    return concat("its window that starts at ", record::format_rfc3339(span.first_ms), " is closed");
+                repair.spans = {TimeSpan()};
+                return std::string();
+            }
         } else if (bucket && stream::row_key_values(key, values, scratch) && *bucket < values.size() &&
                    values[*bucket].type == store::ValueType::integer) {
             span.first_ms = values[*bucket].integer;
@@ -246,11 +274,12 @@ Result<std::string> Applier::Flows::plan_recount(Repair& repair, const EventRang
     if (repair.spans.empty()) return std::string();
     if (std::ranges::any_of(repair.spans,
                             [&](const TimeSpan& one) { return overlaps_any(view.history.kept_results, one); }))
-        return std::string("an earlier DELETE has left it different from the stored events");
+        return std::string(has_kept_results);
     join_spans(repair.spans);
     for (const InputChange& change : input_changes(self_.present_, *self_.present_.flow(view.name), find_past()))
         if (change.kind == InputChange::Kind::compacted ||
-            repair.spans.front().first_ms < first_whole_window_ms(view, {change}))
+            (change.kind != InputChange::Kind::purged &&
+             repair.spans.front().first_ms < first_whole_window_ms(view, {change})))
             return change.text();
     return std::string();
 }
@@ -278,8 +307,7 @@ Result<std::string> Applier::Flows::plan_repair(View& view, const log::Retract& 
             return InputChange{InputChange::Kind::compacted, input->def->name}.text();
     for (const Stream* stream : repair.streams())
         if (stream->has_expired_events()) return InputChange{InputChange::Kind::expired, stream->def->name}.text();
-    if (!view.history.kept_results.empty())
-        return std::string("an earlier DELETE has left it different from the stored events");
+    if (!view.history.kept_results.empty()) return std::string(has_kept_results);
     if (view.rows && view.rows->progress().has_expired_rows) return std::string("it counts rows that KEEP has removed");
     if (view.rows) return std::string();
     TableKey key;
@@ -368,7 +396,10 @@ Status Applier::Flows::carry_out(Repair& repair) {
     self_.rewrites_->note_removal(view.id);
     view.changed = view.touched = true;
     TRY(self_.write_dirty_rows(view));
-    Status repaired = view.op ? repair_groups(repair) : view.table ? repair_table(repair) : repair_row_view(view);
+    Status repaired = repair.is_whole ? recompute_with_rollups(view)
+                      : view.op       ? repair_groups(repair)
+                      : view.table    ? repair_table(repair)
+                                      : repair_row_view(view);
     // As in a build, damage in old events ends the flow and not the node, unless another node has them.
     if (!repaired && (!is_damage(repaired.error()) || self_.options_.can_get_copy)) return repaired;
     if (!repaired) self_.stop_view(view, repaired.error().detail + "; restore the file, and create this flow again");
@@ -385,7 +416,11 @@ Status Applier::Flows::retract(const log::Retract& retract, const std::function<
     const auto answer_of = [this](const Error& error) {
         return self_.options_.can_get_copy ? as_failure_of_node(Status(error), "reading deleted events: ") : error;
     };
-    if (retract.step == log::Retract::Step::keep) {
+    if (retract.step == log::Retract::Step::check_ids) {
+        Status expired = check_ids_expired(retract);
+        return expired || expired.error().code == Errc::conflict ? expired : answer_of(expired.error());
+    }
+    if (retract.step == log::Retract::Step::keep || retract.step == log::Retract::Step::purge) {
         Status noted = note_kept_results(retract);
         return noted ? noted : answer_of(noted.error());
     }
@@ -425,16 +460,30 @@ Status Applier::Flows::retract(const log::Retract& retract, const std::function<
 
 // ---- What later corrections must know
 
+void Applier::Flows::note_purge(View& flow, std::int64_t through_ms) {
+    if (flow.rows && flow.rows->reads_clock()) return;  // it follows the deletion
+    std::vector<View*> flows = rollups_behind(flow);
+    flows.push_back(&flow);
+    for (View* one : flows) {
+        one->history.purged_through_ms = std::max(one->history.purged_through_ms, through_ms);
+        one->changed = true;
+        self_.tell_view(*one);
+    }
+}
+
 Status Applier::Flows::note_kept_results(const log::Retract& retract) {
+    const bool is_purge = retract.step == log::Retract::Step::purge;
     for (const ObjectId id : retract.erased) {
         View& view = *self_.views_.at(id);
         keep_results_so_far(view);
         if (id == retract.stream) view.history.has_erased_groups = true;
+        for (const Stream* input : is_purge&& id != retract.stream ? view.inputs : std::vector<Stream*>())
+            note_purge(view, input->highest_time_until_ms(INT64_MAX));
     }
     std::map<const Stream*, std::vector<TimeSpan>> times;  // each stream is read once for all its views
     for (const ObjectId id : retract.kept) {
         View& view = *self_.views_.at(id);
-        for (Stream* input : view.kind == FlowKind::view ? view.inputs : std::vector<Stream*>()) {
+        for (Stream* input : view.kind == FlowKind::view || is_purge ? view.inputs : std::vector<Stream*>()) {
             const bool is_new = !times.contains(input);
             std::vector<TimeSpan>& spans = times[input];
             const auto note_times = [&spans](const stream::PartitionRows& rows) {
@@ -447,6 +496,9 @@ Status Applier::Flows::note_kept_results(const log::Retract& retract) {
             if (!noted && (!is_damage(noted.error()) || self_.options_.can_get_copy)) return noted;
             if (!noted) spans = {TimeSpan()};
             join_spans(spans);
+            if (is_purge && !spans.empty())
+                note_purge(view, noted ? spans.back().last_ms : input->highest_time_until_ms(INT64_MAX));
+            if (view.kind != FlowKind::view) continue;
             view.history.kept_results.insert(view.history.kept_results.end(), spans.begin(), spans.end());
             join_spans(view.history.kept_results);
             view.changed = true;
@@ -492,8 +544,15 @@ Status Applier::Flows::note_earlier_deletions() {
                    (joins_rows || leading_number<std::uint64_t>(deletion.body.at(4)) == view.stream.packed() ||
                     (deletions.size() >= kind.count_max && named.second == deletions.front().second));
         };
-        if (std::ranges::any_of(view.inputs, has_lost_events) || std::ranges::any_of(deletions, may_concern_it))
-            keep_results_so_far(view);
+        const bool has_deletions =
+            std::ranges::any_of(view.inputs, has_lost_events) || std::ranges::any_of(deletions, may_concern_it);
+        if (has_deletions) keep_results_so_far(view);
+        // A rollup that is older than its source has totals of the view that this has replaced.
+        for (View* rollup : rollups_behind(view)) {
+            if (!has_deletions && (rollup->id > view.id || !rollup->rows->progress().has_expired_rows)) continue;
+            rollup->history.purged_through_ms = INT64_MAX;
+            rollup->changed = true;
+        }
     }
     return {};
 }

@@ -13,7 +13,6 @@
 #include "apply/flows/flows.h"
 #include "apply/queued_drops.h"
 #include "base/check.h"
-#include "binder/tokens.h"
 #include "obs/log.h"
 #include "planner/protection.h"
 
@@ -187,9 +186,7 @@ std::vector<Applier::View*> Applier::Flows::with_flows_behind(View& view) {
 Status Applier::Flows::stop_for_disk(View& view, const std::string& leader) {
     const std::vector<View*> all = with_flows_behind(view);
     for (View* flow : all) {
-        const std::string advice = flow->output != nullptr ? "drop it, and create it again"
-                                                           : concat("use ALTER MATERIALIZED VIEW ",
-                                                                    sql::quoted_if_needed(flow->name), " REBUILD");
+        const std::string advice = restart_advice(*flow);
         const auto source = std::ranges::find_first_of(flow->followed, all);
         flow->history.stopped = self_.applied();
         if (flow == &view)

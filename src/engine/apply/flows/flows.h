@@ -12,6 +12,7 @@
 //   change_streams.cc streams of changes whose source gets another definition
 //   revive.cc         readers that had stopped with a view that is replaced
 //   row_times.cc      the clocks of row views, and the KEEP of rollups
+//   rollups.cc        rollups whose totals of removed windows are computed again
 //   refreshed.cc      views whose rows the leader computes
 //   partial_joins.cc  flows that have joined events with a table that was being loaded again
 //   unmatched.cc      events without a partner that are tried again
@@ -126,6 +127,14 @@ class Applier::Flows {
     // ---- rebuild_chain.cc. Errors are answers to the statement, except io and disk_full.
 
     Status rebuild_chain(Stream& stream, const log::DefineStream& define);
+
+    // ---- rollups.cc. Errors of check_rollups_follow() are answers, and the others end the process.
+
+    static std::vector<View*> rollups_behind(const View& source);  // each after its own source
+    Status check_rollups_follow(const View& old) const;            // before a replacement
+    // `next` has just taken over the readers. `has_all_events`: it counts all that the old view has counted.
+    Status pass_to_rollups(View& next, bool has_all_events);
+    Status seed_new_view(View& view);  // as seed(), for a view that has not said FROM RETAINED
 
     // ---- view_columns.cc. Errors are answers to the statement, except io and disk_full.
 
@@ -277,6 +286,7 @@ class Applier::Flows {
     Status store_sources(View& reader, bool has_new_source);
 
     static std::string stopped_source_reason(const View& source);
+    std::string restart_advice(const View& flow) const;  // a clause that says how a stopped flow runs again
     Status revive_readers(View& source);
     Status remove_all_rows(View& view);
     Status seed_again(View& view);
@@ -290,6 +300,12 @@ class Applier::Flows {
     Status empty_flow(View& flow);
     Status open_emptied(View& flow);
     Status fill_again(View& flow, const log::JournalState& old_journal);
+    Status compute_again(std::span<View* const> flows, bool moves_groups);  // sources first
+
+    // rollups.cc
+    bool can_recompute(const View& source, std::int64_t events_max) const;
+    bool can_recompute_unnoticed(const View& source) const;
+    Status recompute_with_rollups(View& source);
 
     // migrate.cc: the checks, the step before the table changes, and the step after it.
     Result<std::vector<ObjectId>> plan_migration(const Stream& stream, const record::StreamPtr& def,
@@ -334,6 +350,8 @@ class Applier::Flows {
     Status repair_row_view(View& view);
     Status feed_stored_events(View& view);  // to a row view
     Status carry_out(Repair& repair);
+    Status check_ids_expired(const log::Retract& retract);
+    void note_purge(View& flow, std::int64_t through_ms);
     Status note_kept_results(const log::Retract& retract);
     static void keep_results_so_far(View& view);
     Status note_changed_partners(const View& source);  // its rows change without an event

@@ -129,7 +129,7 @@ Status Applier::Flows::open(View& view, FlowPlan plan) {
             aggregation.drafts = &self_.drafts_;
             view.op =
                 TRY(stream::open_aggregation(plan.joins.schema, aggregation, self_.drafts_, object_key('o', view.id)));
-            if (aggregation.keep_ms >= 0) view.op_schema = plan.joins.schema;
+            view.op_schema = plan.joins.schema;
             break;
         }
         case FlowType::derived_stream:
@@ -385,6 +385,7 @@ ViewRecord Applier::Flows::record_of(const View& view) {
     record.history.has_inherited_flush = view.history.has_inherited_flush;
     record.history.kept_results = view.history.kept_results;
     record.history.has_erased_groups = view.history.has_erased_groups;
+    record.history.purged_through_ms = view.history.purged_through_ms;
     if (view.is_plain_view()) return record;
     record.kind = view.kind;
     record.history = view.history;

@@ -102,15 +102,10 @@ Status Applier::Flows::empty_after_failure(View& view) {
     make_due(view);
     TRY(end_entry(self_.last_append_ms()));
     for (View* flow : joiners_of(view)) {
-        const std::string cure =
-            flow->output != nullptr
-                ? "drop this flow, and create it again"
-                : concat("use ALTER MATERIALIZED VIEW ", sql::quoted_if_needed(flow->name), " REBUILD",
-                         self_.format() >= since::retractions ? " WITH CURRENT TABLES" : "");
         flow->history.stopped = self_.applied();
         self_.stop_view(*flow, concat("a DELETE had to empty ", view.name,
                                       ", because its refresh failed. Once REFRESH MATERIALIZED VIEW ",
-                                      sql::quoted_if_needed(view.name), " works, ", cure));
+                                      sql::quoted_if_needed(view.name), " works, ", restart_advice(*flow)));
     }
     return {};
 }

@@ -17,6 +17,18 @@ std::string Applier::Flows::stopped_source_reason(const View& source) {
     return source.name + ", which it reads, has stopped";
 }
 
+std::string Applier::Flows::restart_advice(const View& flow) const {
+    const Result<sql::CreateView> stored = sql::stored_view(flow.statement);
+    const bool has_clauses = self_.format() >= since::retractions;
+    if (!stored || (has_clauses && stored.value().from_now)) return "drop this flow, and create it again";
+    const bool has_lost_events = std::ranges::any_of(flow.inputs, &Stream::has_expired_events) ||
+                                 flow.history.has_kept_rows() || (flow.rows && flow.rows->progress().has_expired_rows);
+    const bool joins_on_arrival = !flow.rows && (!flow.tables.empty() || !flow.followed.empty());
+    return concat("use ALTER MATERIALIZED VIEW ", sql::quoted_if_needed(flow.name), " REBUILD",
+                  has_clauses && joins_on_arrival ? " WITH CURRENT TABLES" : "",
+                  has_clauses && has_lost_events ? " FROM RETAINED, which gives up the results of expired events" : "");
+}
+
 // Recurses as deep as a chain of flows is long.
 Status Applier::Flows::revive_readers(View& source) {
     if (source.stopped()) return {};
@@ -36,10 +48,8 @@ Status Applier::Flows::revive_readers(View& source) {
             TRY(revive_readers(*reader));
         } else {
             self_.set_stopped(
-                *reader, concat(source.name, ", which it reads, had stopped and is running again: ",
-                                reader->output != nullptr ? "drop this flow, and create it again"
-                                                          : concat("use ALTER MATERIALIZED VIEW ",
-                                                                   sql::quoted_if_needed(reader->name), " REBUILD")));
+                *reader,
+                concat(source.name, ", which it reads, had stopped and is running again: ", restart_advice(*reader)));
         }
     }
     return {};

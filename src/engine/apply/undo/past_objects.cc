@@ -404,7 +404,8 @@ std::vector<std::string> PastShard::reasons_for_difference(const ViewDefinition&
     const bool keeps_windows = create && has_fixed_windows(create.value());
     for (const InputChange& change : input_changes(moment_definitions_, flow, applier_->flows_->find_past())) {
         const bool is_mended = change.kind == InputChange::Kind::expired || change.kind == InputChange::Kind::kept_rows;
-        if (!(is_mended && keeps_windows) && change.kind != InputChange::Kind::from_now)
+        if (!(is_mended && keeps_windows) && change.kind != InputChange::Kind::from_now &&
+            change.kind != InputChange::Kind::purged)
             reasons.push_back(change.text());
     }
     for (const Applier::Stream* input : view.inputs) {

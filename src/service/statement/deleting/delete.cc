@@ -15,6 +15,7 @@
 #include "binder/search.h"
 #include "binder/tokens.h"
 #include "catalog/flow_faults.h"
+#include "catalog/pasts.h"
 #include "definitions/archive_objects.h"
 #include "definitions/partial_joins.h"
 #include "definitions/tables.h"
@@ -406,6 +407,9 @@ class Deletion {
             doomed.note = connector.is_source   ? "not reached: the system that it reads. Delete there, too"
                           : relation.is_table() ? "its dead letters. It passes the deletions on, except to files"
                                                 : "its dead letters. Not reached: what it has written to its target";
+            if (!connector.is_source && relation.view && relation.view->keep_ms >= 0 &&
+                relation.view->keep_ms != record::retain_forever_ms)
+                doomed.note += ". Not reached: the rows in its target that KEEP has removed from the view";
             if (!found) doomed.note += ". Not all dead letters were searched: " + found.error().detail;
             const bool drops_errors = !connector.is_source && (of.count > 0 || !letters.empty());
             const auto erase = [this, in = std::move(connector.erase), letters, drops_errors] {
@@ -429,14 +433,33 @@ class Deletion {
         return translated;
     }
 
-    // After FORGET IDS, a view that the DELETE does not reach counts resent events twice. This notes that fault.
+    // Returns the rollups behind a view that count windows which its KEEP has removed.
+    std::vector<apply::ViewPtr> rollups_with_expired_rows(ObjectId view) const {
+        std::vector<apply::ViewPtr> rollups = flows_behind(*all_, view);
+        if (rollups.empty()) return rollups;
+        const Result<catalog::Pasts> pasts = catalog::read_pasts(home_, run_.context.clock);
+        std::erase_if(rollups, [&pasts](const apply::ViewPtr& flow) {
+            return flow->type != apply::FlowType::row_view ||
+                   (pasts && !catalog::find_in(pasts.value())(flow->id).has_expired);
+        });
+        return rollups;
+    }
+
+    // Once the ids are freed, a view that the DELETE does not reach counts resent events twice. This notes that fault.
     void note_counts_twice(const apply::ViewDefinition& flow) {
-        if (!statement_.forgets_ids || parts_[0].doomed.count == 0 || !counts_resent_events(*all_, flow)) return;
+        if ((!statement_.forgets_ids && !statement_.rebuilds) || parts_[0].doomed.count == 0 ||
+            !counts_resent_events(*all_, flow))
+            return;
+        const std::size_t before = faults_.size();
         for (const ObjectId source : flow.sources) {
             const record::StreamPtr stream = catalog::find_stream(*all_, {}, source);
             if (stream != nullptr && !stream->is_table() && std::ranges::count(reached_, source) > 0)
                 faults_.push_back(catalog::deleted_events_fault(flow.id, source));
         }
+        // Its rollups keep such totals even if it is replaced.
+        for (const apply::ViewPtr& rollup :
+             faults_.size() > before ? rollups_with_expired_rows(flow.id) : std::vector<apply::ViewPtr>())
+            faults_.push_back(catalog::deleted_events_fault(rollup->id, flow.id));
     }
 
     // Any value of a refreshed view may come from the deleted data, so CASCADE has it run again.
@@ -601,8 +624,34 @@ class Deletion {
         if (parts_[0].doomed.offsets.empty()) return {};
         rebuild_ = std::move(plan.entry);
         rebuild_->step = log::Retract::Step::rebuild;
-        rebuild_->forgets_ids = !all_->stream(name)->schema.dedup_key.empty();
+        rebuild_->forgets_ids =
+            !all_->stream(name)->schema.dedup_key.empty() && !statement_.is_explained && may_have_ids(parts_[0].doomed);
         return {};
+    }
+
+    // A sink's dead letter is a copy of a row, so it goes if the correction changes or removes that row.
+    Status watch_letters(const apply::ViewDefinition& view) {
+        for (ConnectorCopies& sink : sinks_of(view.id)) {
+            if (sink.letters.empty() || statement_.is_explained) continue;
+            const std::vector<std::int64_t> before = TRY(letters_with_rows(run_, *view.as_table, sink));
+            parts_.push_back({.doomed = {.name = run_.caller.streams.is_limited() ? "" : sink.name,
+                                         .kind = "sink",
+                                         .note = "its dead letters of the rows that change"}});
+            parts_.back().erase = [this, rows = view.as_table, sink = std::move(sink), before]() -> Status {
+                std::vector<std::int64_t> gone;
+                std::ranges::set_difference(before, TRY(letters_with_rows(run_, *rows, sink)),
+                                            std::back_inserter(gone));
+                return sink.erase(gone, search_.quoted_values(), !gone.empty());
+            };
+        }
+        return {};
+    }
+
+    // Senders get a 503 while ids are freed, which is needless if WITHIN has ended for all these events.
+    bool may_have_ids(const Doomed& events) {
+        log::Retract check{.stream = events.id, .step = log::Retract::Step::check_ids};
+        add_removes(events.id, events.offsets, check.removed);
+        return all_->format < since::retractions || !fits_in_entry(check) || !log_entry(check);
     }
 
     Status add_rebuilt(const RebuildPlan::Flow& one) {
@@ -620,8 +669,10 @@ class Deletion {
                 return {};
             case RebuildPlan::Fate::rebuilt:
                 note = "it no longer counts these events";
+                TRY(watch_letters(flow));
                 break;
             case RebuildPlan::Fate::kept:
+                note_counts_twice(flow);
                 note = obstacle == obstacles_.end() ? "not reached: KEEP RESULTS OF" + repeat_note(flow)
                                                     : "not reached: it cannot be rebuilt, because " + obstacle->why;
                 break;
@@ -694,9 +745,15 @@ class Deletion {
     Status check_flows() {
         if (!obstacles_.empty()) return refusal_of_rebuild(obstacles_);
         const Doomed& target = parts_[0].doomed;
-        if (statement_.rebuilds || statement_.cascade || statement_.keeps_results || target.kind != "stream" ||
-            target.offsets.empty())
-            return {};
+        if (statement_.rebuilds || statement_.cascade || statement_.keeps_results) return {};
+        if (target.kind == "view" && !rollups_with_expired_rows(target.id).empty())
+            return make_error(
+                Errc::invalid_argument, "a rollup also counts the windows that the KEEP of ", target.name,
+                " has removed, so it would lose only a part of these groups. Nothing was deleted. Run one "
+                "of these:\n  ",
+                with_clause("CASCADE"), "  -- to erase them there too\n  ", with_clause("KEEP RESULTS"),
+                "  -- to leave its totals of the removed windows");
+        if (target.kind != "stream" || target.offsets.empty()) return {};
         std::vector<std::string> readers;
         for (const auto& [name, flow] : all_->views)
             if (std::ranges::count(flow->sources, target.id) > 0 && !flow->traits().is_recomputed &&
@@ -720,7 +777,8 @@ class Deletion {
     // Returns the entry that tells views of the results that they keep, if any does.
     std::optional<log::Retract> kept_results() const {
         const Doomed& target = parts_[0].doomed;
-        log::Retract keep{.stream = target.id, .step = log::Retract::Step::keep};
+        log::Retract keep{.stream = target.id,
+                          .step = statement_.keeps_results ? log::Retract::Step::purge : log::Retract::Step::keep};
         if (target.kind == "view" && !target.keys.empty()) keep.erased.push_back(target.id);
         std::set<ObjectId> losers;
         for (const Part& part : parts_) {
@@ -730,7 +788,8 @@ class Deletion {
         }
         for (const apply::ViewPtr& flow :
              target.kind == "stream" ? flows_behind(*all_, target.id) : std::vector<apply::ViewPtr>()) {
-            if (flow->kind != apply::FlowKind::view || flow->traits().is_recomputed) continue;
+            if ((flow->kind != apply::FlowKind::view && !statement_.keeps_results) || flow->traits().is_recomputed)
+                continue;
             const auto keeps_its_events = [&](ObjectId source) {
                 return !losers.contains(source) && std::ranges::count(reached_, source) > 0;
             };
@@ -819,6 +878,14 @@ class Deletion {
             }
             const bool follows = follows_deleted_rows(*all_, *flow, reached_) || follows_events(*all_, *flow);
             doomed.note = follows ? "it follows what it reads" : "not reached: " + why;
+            const auto loses_rows = [this](ObjectId source) {
+                return (source == parts_[0].doomed.id && parts_[0].doomed.kind == "view") || erased_.contains(source);
+            };
+            if (!follows && flow->traits().follows_rows && event_sources(*all_, *flow).empty() &&
+                std::ranges::any_of(flow->sources, loses_rows))
+                doomed.note =
+                    "it loses the rows that its source loses. Not reached: its totals of the windows that KEEP has "
+                    "removed there";
             if (!follows) search_.note_counted_values(*flow, doomed);
             if (!follows && statement_.forgets_ids && parts_[0].doomed.count > 0) doomed.note += repeat_note(*flow);
             note_counts_twice(*flow);

@@ -2,6 +2,7 @@
 
 #include "base/check.h"
 #include "base/text.h"
+#include "binder/tokens.h"
 #include "statement/deleting/reach.h"
 
 #include <algorithm>
@@ -142,6 +143,30 @@ bool fits_in_entry(const log::Retract& retract) {
     for (const log::Remove& remove : retract.removed)
         ranges += remove.offsets.size();
     return ranges <= retracted_ranges_max;
+}
+
+Result<std::vector<std::int64_t>> letters_with_rows(const Run& run, const record::Stream& view,
+                                                    const ConnectorCopies& sink) {
+    query::TableRows letters{"sys.letters", query::typed_columns("number INTEGER, raw TEXT"), {}};
+    for (const ConnectorCopies::Letter& letter : sink.letters)
+        letters.rows.push_back({query::number_or_null(letter.number), query::text_or_null(letter.json)});
+    std::string of_letter = "0", of_row = "0";
+    for (const record::Column& column : view.schema.columns) {
+        if (column.is_held() || (column.type != record::ColumnType::text &&
+                                 column.type != record::ColumnType::integer && !column.is_untyped))
+            continue;
+        append_all(of_letter, ", CAST(raw ->> ", sql::quote_string("$." + sql::quoted_name(column.name)), " AS TEXT)");
+        append_all(of_row, ", CAST(", sql::quoted_name(column.name), " AS TEXT)");
+    }
+    const std::string text =
+        concat("SELECT number FROM sys.letters WHERE json_valid(raw) AND json_array(", of_letter,
+               ") IN (SELECT json_array(", of_row, ") FROM ", sql::quoted_name(view.name), ") ORDER BY 1");
+    std::vector<std::int64_t> numbers;
+    EachRow rows([&numbers](const auto& row) { numbers.push_back(row[0].integer); });
+    const shard::Handle& home = run.context.catalog.home();
+    const Request request{.text = text, .arrived_us = run.context.clock.monotonic_us(), .committed = home.committed()};
+    TRY(read_rows({run.context, run.caller, request, rows, false, &letters}, run.context.queries, text, rows));
+    return numbers;
 }
 
 Result<RebuildPlan> plan_rebuild(const Context& context, const apply::Definitions& all, const Doomed& target,

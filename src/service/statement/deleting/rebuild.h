@@ -39,6 +39,10 @@ void add_removes(ObjectId stream, const query::EventPlaces& places, std::vector<
 
 bool fits_in_entry(const log::Retract& retract);
 
+// Returns the numbers of the sink's dead letters whose texts and integers the view has in one of its rows, ascending.
+Result<std::vector<std::int64_t>> letters_with_rows(const Run& run, const record::Stream& view,
+                                                    const ConnectorCopies& sink);
+
 struct RebuildPlan {
     enum class Fate : std::uint8_t {
         traced,     // a derived stream or table loses what it has made of the events

@@ -38,6 +38,7 @@ using store::Value;
 using Values = std::vector<Value>;
 
 constexpr std::size_t sampled_rows = 1000;
+constexpr std::int64_t clock_change_ms = 3'600'000, longest_month_ms = 31 * 86'400'000LL;
 
 // Keys above this one are those of the windows from `start_ms` on.
 std::string key_before(std::int64_t start_ms) {
@@ -146,7 +147,7 @@ class ShardViewReader final : public ViewReader {
         return {};
     }
 
-    // What is older than every row and every open window was removed by KEEP.
+    // What is older than every row and every open window was removed by KEEP, unless a DELETE has removed it.
     Result<std::int64_t> kept_before_ms() override {
         const std::int64_t first_ms = first_.empty() ? INT64_MIN : stream::row_window_start(first_).value_or(0) + 1;
         if (!has_keep_) return first_ms;
@@ -154,7 +155,8 @@ class ShardViewReader final : public ViewReader {
             return TRY(window_of("SELECT kept_from FROM main._row_views WHERE view = ?1")).value_or(INT64_MIN);
         const auto of_rows = TRY(window_of("SELECT min(_k) FROM " + table()));
         const auto of_state = TRY(window_of("SELECT min(window_start) FROM main._windows WHERE view = ?1"));
-        return std::max(first_ms, std::min(of_rows.value_or(INT64_MAX), of_state.value_or(INT64_MAX)));
+        return std::max(first_ms,
+                        std::min({of_rows.value_or(INT64_MAX), of_state.value_or(INT64_MAX), TRY(keep_reach_ms())}));
     }
 
     bool is_refreshed() const override { return is_refreshed_; }
@@ -169,6 +171,17 @@ class ShardViewReader final : public ViewReader {
     }
 
   private:
+    // Returns the start of the first window that KEEP cannot have removed. INT64_MAX: no DELETE has reached the view.
+    Result<std::int64_t> keep_reach_ms() {
+        if (!TRY(window_of("SELECT 0 FROM main._erased_rows WHERE view = ?1"))) return INT64_MAX;
+        const auto removed_ms = TRY(window_of("SELECT last_key FROM main._removed_rows WHERE view = ?1"));
+        // A replacement does not know which rows the KEEP of the old view has removed.
+        const auto due_ms =
+            TRY(window_of(concat("SELECT min(watermark) - ", keep_span_ms_,
+                                 " FROM main._watermarks WHERE view = ?1 HAVING count(*) = count(watermark)")));
+        return std::max(removed_ms ? *removed_ms + 1 : INT64_MIN, due_ms.value_or(INT64_MIN));
+    }
+
     // A view without a result is not an empty result, so the target keeps the last one.
     Status check_has_result() {
         bool has_result = true;
@@ -252,6 +265,8 @@ class ShardViewReader final : public ViewReader {
         if (const Status fits = has_files ? check_view_for_files(view, replaces_files_) : Status(); !fits)
             return Error{Errc::unsupported, fits.error().detail};
         has_keep_ = view.keep_ms >= 0;
+        keep_span_ms_ = view.keep_ms + view.window.size * (view.window.in_months ? longest_month_ms : 1) +
+                        (view.window.zone.empty() ? 0 : clock_change_ms);
         is_refreshed_ = view.is_refreshed();
         const auto add_key = [&](std::ptrdiff_t term, const std::string& name, const char* type) {
             const auto item = std::ranges::find_if(view.items, [term](const sql::ViewItem& one) {
@@ -403,6 +418,7 @@ class ShardViewReader final : public ViewReader {
     adapters::Relation relation_;
     std::vector<std::size_t> all_columns_;
     bool has_windows_ = false, has_keep_ = false, has_bad_key_ = false, is_refreshed_ = false;
+    std::int64_t keep_span_ms_ = 0;           // KEEP and the longest window
     std::optional<std::size_t> bucket_part_;  // of a rollup's key; it is to KEEP what a window's start is
     std::string first_;                       // the sink has only the keys above this one
     std::string after_;                       // read() goes on above this one; "": from the beginning
