@@ -341,8 +341,14 @@ Status Applier::Flows::rebuild_chain(Stream& stream, const log::DefineStream& de
     if (stream.flow == nullptr || !stream.flow->deriver || define.version != stream.def->version + 1)
         return make_error(Errc::conflict, define.name, " was changed at the same time: send the statement again");
     TRY(self_.flush_logs());
-    std::vector<View*> chain = with_flows_behind(*stream.flow);
-    std::ranges::sort(chain, {}, [](const View* flow) { return std::pair(flow->chain_length(), flow->id); });
+    std::vector<View*> behind = with_flows_behind(*stream.flow), chain{stream.flow};
+    std::ranges::sort(behind, {}, [](const View* flow) { return std::pair(flow->chain_length(), flow->id); });
+    // A stream of changes ends the chain. It gets a record for each row that differs afterwards.
+    for (View* flow : behind) {
+        const std::vector<ObjectId> sources = flow->source_ids();
+        if (flow->changes == nullptr && std::ranges::find_first_of(chain, sources, {}, &View::id) != chain.end())
+            chain.push_back(flow);
+    }
     TRY(prefixed(check_chain(chain, define), "REBUILD of ", define.name, " has changed nothing: "));
     TRY(self_.alter_stream(stream, define));
     return as_failure_of_node(compute_again(chain, define.rebuild->moves_consumers),

@@ -14,12 +14,14 @@ namespace {
 
 constexpr std::int64_t drain_wait_ms = 10'000;
 
-// Returns the derived streams and tables that are rebuilt with this one. A refreshed view ends the chain.
+// Returns the derived streams and tables that are rebuilt with this one. A refreshed view or a stream of
+// changes ends the chain.
 std::vector<apply::ViewPtr> rebuilt_streams(const apply::Definitions& present, const apply::ViewPtr& first) {
     std::set<ObjectId> chain{first->id};
     std::vector<apply::ViewPtr> streams{first};
     for (const apply::ViewPtr& flow : present.flows_in_order()) {
-        if (flow->traits().is_recomputed || std::ranges::find_first_of(flow->sources, chain) == flow->sources.end())
+        if (flow->traits().is_recomputed || flow->type == apply::FlowType::change_stream ||
+            std::ranges::find_first_of(flow->sources, chain) == flow->sources.end())
             continue;
         if (chain.insert(flow->id).second && flow->kind != apply::FlowKind::view) streams.push_back(flow);
     }
@@ -45,6 +47,10 @@ Status await_consumers(const Run& run, const std::string& name, ChainRebuild& re
     const auto present = run.context.catalog.snapshot();
     const apply::ViewPtr first = present->flow(present->declared_name(name));
     if (first == nullptr || !present->stream(first->name) || !present->stream(first->name)->is_derived) return {};
+    if (first->type == apply::FlowType::change_stream)
+        return make_error(
+            Errc::invalid_argument, first->name,
+            " has the changes of a view or a table, which cannot be computed again: rebuild that instead");
     const std::vector<apply::ViewPtr> chain = rebuilt_streams(*present, first);
     std::vector<std::string> streams, all;  // the sinks of a table follow its rows
     for (const apply::ViewPtr& flow : chain) {
