@@ -41,10 +41,12 @@
 #include "os/free_memory.h"
 #include "os/snapshot.h"
 #include "planner/view_plan.h"
+#include "record/overflows.h"
 #include "record/stream.h"
 #include "store/database.h"
 #include "stream/state_drafts.h"
 
+#include <array>
 #include <atomic>
 #include <cstdint>
 #include <deque>
@@ -134,7 +136,8 @@ struct ApplyCounters {  // read by metrics
     std::atomic<std::uint64_t> rewritten_index{0}, rewritten_segments{0}, removed_records{0}, rewrites_waiting{0};
     std::atomic<std::uint64_t> id_changes_waiting{0};  // streams
     std::atomic<std::uint64_t> upkeep_slices{0};
-    std::atomic<std::uint64_t> disk_cut_events{0};  // that MIN has removed
+    std::array<std::atomic<std::uint64_t>, record::all_omissions.size()> omissions = {};  // as sys.omissions has them
+    std::atomic<std::uint64_t> disk_cut_events{0};                                        // that MIN has removed
     // For admission: the disk space that the visible entries still need, and what reclaim_disk_space() gains at most.
     std::atomic<std::uint64_t> owed_disk_bytes{0}, reclaimable_disk_bytes{0};
 };

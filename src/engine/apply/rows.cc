@@ -90,6 +90,9 @@ Status Applier::commit_rows(bool durable) {
     const Unwritten rest = unwritten();
     disk_space_->on_rows_written(rest.state_bytes);
     tell_owed_disk_space(rest);  // before admission hears of the commit, and drops its own estimate for these entries
+    for (const record::Omission why : record::all_omissions)
+        counters_.omissions.at(static_cast<std::size_t>(why))
+            .store(flows_->omissions.total(why), std::memory_order_relaxed);
     if (definitions_changed_ && recovered_) publish_definitions();
     for (auto& [index, list] : std::exchange(answers_, {})) {
         for (auto& [done, status] : list)

@@ -66,6 +66,13 @@ std::vector<Omissions::Key> Omissions::keys_of(ObjectId flow) const {
     return keys;
 }
 
+std::uint64_t Omissions::total(Omission why) const {
+    std::int64_t sum = 0;
+    for (const auto& [key, count] : counts_)
+        if (key.second == why) sum += count.listed + count.unlisted;
+    return static_cast<std::uint64_t>(sum);
+}
+
 std::vector<std::string> Omissions::warnings(ObjectId flow, std::string_view alter) const {
     std::vector<std::string> texts;
     for (const Key& key : keys_of(flow))

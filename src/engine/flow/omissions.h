@@ -34,7 +34,8 @@ struct KeptEvents {
 
 class Omissions {
   public:
-    Status load(store::Database& database);  // errors, here and below: corrupt, io, disk_full
+    Status load(store::Database& database);           // errors, here and below: corrupt, io, disk_full
+    std::uint64_t total(record::Omission why) const;  // of all flows
     bool has_any(ObjectId flow) const { return !keys_of(flow).empty(); }
     // Returns what the readers of a flow must know (ViewDefinition::wrong_results). `alter` begins the statement that
     // resends its events without a partner, and is empty if it does not keep them.

@@ -91,7 +91,9 @@ std::string event_time_text(const record::Schema& schema) {
 namespace {
 
 // `when` follows the name of each table.
-std::string joins_text_with(const std::string& alias, const std::vector<Join>& joins, std::string_view when) {
+// `when` is nothing for a query, which has none of the clauses of a join on arrival.
+std::string joins_text_with(const std::string& alias, const std::vector<Join>& joins,
+                            std::optional<std::string_view> when) {
     std::string out = alias.empty() ? "" : " AS " + quoted_if_needed(alias);
     for (const Join& join : joins) {
         const std::string as = " AS " + quoted_if_needed(join.alias);
@@ -102,9 +104,10 @@ std::string joins_text_with(const std::string& alias, const std::vector<Join>& j
         out += join.is_asof ? " ASOF" : "";
         if (join.only_filters) out += join.kind == Join::Kind::left ? " ANTI" : " SEMI";
         out += join.kind == Join::Kind::left && !join.only_filters ? " LEFT JOIN " : " JOIN ";
-        out += concat(quoted_if_needed(join.name), when, join.alias == join.name ? "" : as, " ON ", join.on.sql);
-        if (join.wait_ms > 0) out += " WAIT " + record::format_duration(join.wait_ms);
-        if (join.discards_unmatched) out += " DISCARD UNMATCHED";
+        out += concat(quoted_if_needed(join.name), when.value_or(""), join.alias == join.name ? "" : as, " ON ",
+                      join.on.sql);
+        if (when && join.wait_ms > 0) out += " WAIT " + record::format_duration(join.wait_ms);
+        if (when && join.discards_unmatched) out += " DISCARD UNMATCHED";
     }
     return out;
 }
@@ -112,7 +115,7 @@ std::string joins_text_with(const std::string& alias, const std::vector<Join>& j
 }  // namespace
 
 std::string joins_text(const std::string& alias, const std::vector<Join>& joins) {
-    return joins_text_with(alias, joins, "");
+    return joins_text_with(alias, joins, std::nullopt);
 }
 
 std::string query_text(const FlowQuery& query) {
@@ -128,7 +131,7 @@ std::string query_text(const FlowQuery& query) {
             else
                 out += item.value.sql + (item.name.empty() ? "" : " AS " + quoted_if_needed(item.name));
         }
-        out += " FROM " + quoted_if_needed(select->stream) + joins_text(select->alias, select->joins);
+        out += " FROM " + quoted_if_needed(select->stream) + joins_text_with(select->alias, select->joins, "");
         if (!select->where.sql.empty()) out += " WHERE " + select->where.sql;
     }
     for (const Placed& key : query.primary_key)

@@ -88,7 +88,7 @@ struct FlowQuery {
     std::vector<const FlowQuery*> selects() const;
 };
 
-// " o LEFT JOIN products p ON ...": what follows the first source.
+// " o LEFT JOIN products p ON ...": what follows the first source, as a query has it.
 std::string joins_text(const std::string& alias, const std::vector<Join>& joins);
 // " AS SELECT ...", " AS CHANGES OF ..." or " FROM TOPIC ...", canonical.
 std::string query_text(const FlowQuery& query);

@@ -80,6 +80,15 @@ void register_metrics(obs::Metrics& metrics, const MetricSources& of) {
             apply.unplanned_decodes);
     counter("weir_row_commits_total", "SQLite transactions of view rows.", apply.row_commits);
     counter("weir_view_rows_written_total", "View rows written.", apply.rows);
+    metrics.on_scrape(
+        "weir_omissions", "Events and values that flows have left out, by reason, as in sys.omissions.", false,
+        [&apply] {
+            std::vector<obs::Metrics::Sample> samples;
+            for (const record::Omission why : record::all_omissions)
+                samples.push_back({{{"reason", std::string(record::omission_name(why))}},
+                                   static_cast<double>(apply.omissions.at(static_cast<std::size_t>(why)).load())});
+            return samples;
+        });
     counter("weir_late_events_total", "Late events.", apply.late);
     counter("weir_rewritten_segments_total", "Segments written again without deleted or compacted events.",
             apply.rewritten_segments);

@@ -48,6 +48,7 @@ import { Choice } from "../ui/choice.tsx";
 import { cliOf, CopyAs, type CopyForms, curlOf, formsOf, shell } from "../ui/copy.tsx";
 import { Dropdown } from "../ui/dropdown.tsx";
 import { HealthNotice } from "../ui/health.tsx";
+import { Omissions } from "../ui/omissions.tsx";
 import { Icon } from "../ui/icons.tsx";
 import { Protection } from "../ui/protection.tsx";
 import type { PageProps } from "../ui/pages.ts";
@@ -198,6 +199,7 @@ function Stream({ name, rest, chooser }: PageProps & { name: string; chooser: Co
         </p>
       )}
       <HealthNotice key={name} name={name} />
+      {info.data.value?.settings.derived && <Omissions name={name} kind={info.data.value.settings.table ? "table" : "stream"} />}
       {info.data.value?.kept_since && (
         <p class="notice">
           <Icon name="warn" />

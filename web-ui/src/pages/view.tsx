@@ -22,6 +22,7 @@ import { Folded } from "../ui/bytes.tsx";
 import { Copy, CopyAs, curlOf, formsOf } from "../ui/copy.tsx";
 import { Opener } from "../ui/form.tsx";
 import { HealthNotice } from "../ui/health.tsx";
+import { Omissions } from "../ui/omissions.tsx";
 import { Protection } from "../ui/protection.tsx";
 import type { PageProps } from "../ui/pages.ts";
 import { Empty, Nowhere, Shown } from "../ui/states.tsx";
@@ -87,6 +88,7 @@ function One({ name, tab }: { name: string; tab: string }) {
         {(s) => (
           <>
             <HealthNotice name={name} saysOwn={s.view.state !== "live"} />
+            <Omissions name={name} kind={s.view.kind ?? "view"} />
             <Why s={s} withholds={definition.data.value?.withholds ?? false} />
             {tab !== "definition" &&
               definition.data.value?.warnings.map((warning) => (

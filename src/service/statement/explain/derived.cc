@@ -31,6 +31,7 @@ class DerivedSearch {
           query_(*create.query->selects()[is_right_ ? 0 : input]),
           partition_(event_.partition + (input == 0 || is_right_ ? 0 : plan.unions[input - 1].first_partition)),
           select_(FlowSelect::of(query_.stream, query_.alias, query_.joins, query_.where.sql, output->created_at_ms)) {
+        select_.flow = output->name;
         if (query_.is_from_topic) select_.terms.emplace_back("_key IS NOT NULL");
         for (const int key : query_.is_from_topic ? std::vector<int>() : create.primary_key)
             select_.terms.push_back(
@@ -59,6 +60,8 @@ class DerivedSearch {
         }
         is_replaced_ = TRY(inquiry_.last_changes(*output_)).replaced_ms >= event_.append_ms;
         if (is_replaced_) recomputed_.doubt = "its definition has changed since the event arrived";
+        if (recomputed_.stop && recomputed_.stop->fate == Fate::no_partner)
+            if (std::vector<Step> steps = TRY(find_traced()); !steps.empty()) return steps;
         const auto offsets = written.ranges.find(partition_);
         if (offsets == written.ranges.end()) return absent();
         return find_in_entry(offsets->second);
@@ -225,6 +228,21 @@ class DerivedSearch {
         }
         for (Step& step : steps)
             step.add(neighbours + ", so it was found by its order");
+        return steps;
+    }
+
+    // An event that had no partner at its arrival can be joined in any later entry.
+    Result<std::vector<Step>> find_traced() {
+        const query::TracedEvents traced =
+            TRY(inquiry_.journal().trace(output_->id, {{source_.relation->id, {{event_.partition, event_.offset}}}},
+                                         {event_.index, event_.index}, INT64_MAX));
+        std::vector<Step> steps;
+        for (const auto& [partition, offset] : traced.events) {
+            if (std::ssize(steps) == followed_events_max) break;
+            if (TRY(inquiry_.count(concat(" FROM ", events_table(*output_), " WHERE ",
+                                          place_condition("", partition, {offset, offset + 1})))) > 0)
+                steps.push_back(TRY(stored_step(inquiry_, output_, partition, offset, event_.index)));
+        }
         return steps;
     }
 

@@ -167,6 +167,9 @@ class Recomputation {
         met.only_filters = false;
         Step missing{Fate::no_partner, Basis::recomputed};
         const bool is_pinned = TRY(pin_partner(number, met, missing));
+        if (!missing.detail.empty() && written.kind == sql::Join::Kind::inner && !written.only_filters &&
+            !written.discards_unmatched)
+            TRY(check_later_partner(written));
         if (!select_.partner_times.empty()) met.on.sql = concat("(", met.on.sql, ")", select_.partner_times);
         const std::string paired = result_.from + sql::joins_text("", {met});
         if (missing.detail.empty() && !is_pinned && !TRY(has_row(paired + where_))) {
@@ -193,6 +196,17 @@ class Recomputation {
                             concat("ANTI JOIN drops it, because it has a partner in ", written.name),
                             concat("SELECT *", paired, where_)};
         }
+        return {};
+    }
+
+    // WAIT or RESEND may have joined an event that had no partner at its arrival.
+    Status check_later_partner(const sql::Join& join) {
+        if (TRY(has_row(concat(" FROM sys.omissions WHERE view = ", sql::quote_string(select_.flow),
+                               " AND reason = 'no_partner' AND partition = ", event_.partition,
+                               " AND \"offset\" = ", event_.offset))))
+            return {};
+        if (TRY(has_row(result_.from + sql::joins_text("", {join}) + where_)))
+            result_.doubt = concat(join.name, " has a partner for it now, which WAIT or RESEND may have joined");
         return {};
     }
 

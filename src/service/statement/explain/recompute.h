@@ -21,6 +21,7 @@ struct FlowSelect {
     std::int64_t created_ms = 0;          // an older event joins the tables as they were at this time
     std::string partner_times = {};       // in a join of two streams, " AND ..." that spares a scan of the other stream
     std::vector<std::string> group_keys = {};
+    std::string flow = {};
     bool is_partner = false;  // `stream` comes after JOIN in the flow's own SQL
 
     static FlowSelect of(const std::string& stream, const std::string& alias, std::vector<sql::Join> joins,

@@ -77,6 +77,7 @@ class GroupSearch {
             return unknown({.detail = "KEEP HISTORY has kept its window from an earlier definition"});
         FlowSelect select =
             FlowSelect::of(view_.stream, view_.alias, view_.joins, view_.where_sql, flow_.created_at_ms);
+        select.flow = flow_.name;
         for (const sql::ViewKey& key : view_.keys)
             if (key.kind == sql::ViewKey::Kind::expression) select.group_keys.push_back(key.sql);
         const Recomputed recomputed = TRY(recompute(inquiry_, select, event_));
