@@ -21,6 +21,7 @@
 #include "sql/script.h"
 #include "sql/settle_stream.h"
 #include "statement/customers.h"
+#include "statement/defining/chain_consumers.h"
 #include "statement/defining/copied_views.h"
 #include "statement/defining/path_changes.h"
 #include "statement/defining/rollup_sources.h"
@@ -574,6 +575,12 @@ class Planner {
         }
         if (stored.query && !is_same_select(present, stored, wanted)) {
             const std::optional<ChainRebuild>& rebuild = wanted.query->rebuild;
+            // The trial has no sinks and no groups, so this looks at the server's. Without the clause, it does not
+            // wait.
+            if (ChainRebuild unsaid; rebuild && !rebuild->moves_consumers) {
+                EachRow none;
+                TRY(await_consumers({running_, caller_, request_for(object.text), none}, stream.name, unsaid));
+            }
             proposals.push_back({rebuild ? "rebuild" : "alter", sql::as_replacement(object.text)});
             // FROM RETAINED may stand in the file because of an earlier change, so it does not consent to this loss.
             if (rebuild && rebuild->from_retained)

@@ -77,6 +77,12 @@ STREAMS = [
          derive=lambda row: [row] if row["k"] < 3 else [row | {"n": row["n"] + 1}]),
     Kind(STREAM + "e.id, e.k, e.n + CAST(j.value AS INTEGER) AS n, e.ts FROM {source} e, json_each('[0, 5]') j",
          "id, k, n", derive=lambda row: [row, row | {"n": row["n"] + 5}])]
+# What a replacement changes in each of those, and the events that it then makes.
+OTHER_SELECTS: list[tuple[str, str, Callable[[Row], list[Row]]]] = [
+    ("n % 3 > 0", "n % 2 = 0", lambda row: [row] if row["n"] % 2 == 0 else []),
+    ("n * 2", "n * 3", lambda row: [row | {"n": row["n"] * 3}]),
+    ("n + 1", "n + 2", lambda row: [row] if row["k"] < 3 else [row | {"n": row["n"] + 2}]),
+    ("[0, 5]", "[1, 2, 7]", lambda row: [row | {"n": row["n"] + more} for more in (1, 2, 7)])]
 BY_K = Kind(VIEW + f"k, {TOTAL} FROM {{source}} GROUP BY k", "k, events, n", by_k,
             over="count(*) AS a, sum(n) AS b FROM {}",
             result_over=lambda rows: [[len(rows), sum(row[2] for row in rows) if rows else None]])
@@ -115,6 +121,7 @@ class Relation:
     source: "Relation | None"
     rows: list[Row]
     may_be_refused: bool = False
+    is_purged: bool = False
 
     def is_stream(self) -> bool:
         return self.kind.result is None
@@ -144,6 +151,7 @@ class History:
         self.kept_ids: list[int] = []
         self.times = self.rng.sample(range(START, START + 6 * HOUR, 1000), 2000)
         self.has_expired = False
+        self.consumers = ""
         self.log: list[str] = []
         self.tally: collections.Counter[str] = collections.Counter()
         self.run(SOURCE)
@@ -155,7 +163,7 @@ class History:
     def add_flow(self, kind: Kind | None = None) -> Relation:
         kind = kind or self.rng.choice(STREAMS + RESULTS + [TABLE])
         sources = [one for one in self.relations if one.is_stream() and (one.has_who() or not kind.needs_who)
-                   and (kind is not TABLE or one.source is None or one.kind is STREAMS[0])]
+                   and (kind is not TABLE or one.source is None or one.kind.keeps_who)]
         source = self.rng.choice(sources[-3:])
         flow = Relation(f"f{len(self.relations)}", kind, source, [])
         flow.rows = flow.made_of(source.rows)
@@ -191,11 +199,12 @@ class History:
         return f"DELETE FROM s WHERE {condition}", [row for row in self.root.rows if test(row)]
 
     def delete(self, statement: str) -> None:
-        """A DELETE that was cut off is sent again, as the manual says."""
+        """A statement that was cut off is sent again, as the manual says."""
         def attempt() -> bool:
             with contextlib.suppress(OSError, http.client.HTTPException):
                 status, _, answer = self.node().sql_answer(statement)
                 assert status != 400, (statement, answer)
+                assert b"has changed nothing" not in answer, (statement, answer)
                 return bool(status == 200)
             return False
         self.log.append(statement)
@@ -231,6 +240,9 @@ class History:
             spared = re.split(r", ", statement.split("KEEP RESULTS OF ")[1])
             assert all(one.may_be_refused for one in self.relations if one.name in spared), said
         self.delete(statement)
+        for one in self.relations:
+            if one.name in spared and not one.is_stream() and one.kind is not TABLE:
+                self.run(f"ALTER MATERIALIZED VIEW {one.name} ACCEPT DELETED EVENTS")
         self.take_out(gone, lambda flow: flow.name not in spared)
         self.free_ids += [row["id"] for row in gone]
         self.tally["spared" if spared else "rebuilt"] += bool(gone)
@@ -240,6 +252,8 @@ class History:
         assert bool(self.refusal(statement)) == bool(gone), statement
         self.delete(statement + " KEEP RESULTS")
         self.take_out(gone, lambda flow: False)
+        for one in self.relations:
+            one.is_purged |= bool(gone) and one.source is self.root
         self.kept_ids += [row["id"] for row in gone]
 
     def erase(self) -> None:
@@ -255,6 +269,31 @@ class History:
                 one.may_be_refused = True
         self.kept_ids += [row["id"] for row in gone]
         self.erased.append(who)
+
+    def rebuild_chain(self, first: Relation | None = None) -> None:
+        """Computes a derived stream or table again, often with another SELECT. Each refusal must change nothing."""
+        first = first or self.rng.choice([one for one in self.relations[1:] if one.is_stream() or one.kind is TABLE])
+        assert first.source is not None
+        kind, statement = first.kind, f"ALTER {'TABLE' if first.kind is TABLE else 'STREAM'} {first.name} REBUILD"
+        if kind in STREAMS and self.rng.random() < 0.7:
+            old, new, derive = OTHER_SELECTS[STREAMS.index(kind)]
+            kind = dataclasses.replace(kind, create=kind.create.replace(old, new), derive=derive)
+            create = kind.create.format(name=first.name, source=first.source.name)
+            statement = create.replace("CREATE", "CREATE OR REPLACE") + " REBUILD"
+        if first.source is self.root and (self.has_expired or first.is_purged):
+            status, _, answer = self.node().sql_answer(statement + self.consumers)
+            assert (status, b"add FROM RETAINED" in answer) == (409, True), (statement, answer)
+            self.check()
+            statement += " FROM RETAINED"
+        self.delete(statement + self.consumers)
+        first.kind = kind
+        chain = {first.name}
+        for one in self.relations:
+            if one.source and (one is first or one.source.name in chain):
+                chain.add(one.name)
+                one.rows, one.is_purged = one.made_of(one.source.rows), False
+                one.may_be_refused = one.may_be_refused and one.source is self.root
+        self.tally["chains"] += 1
 
     def expire(self, calendar: Calendar) -> None:
         self.run("ALTER STREAM s SET RETAIN 1d")

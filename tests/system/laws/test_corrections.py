@@ -34,9 +34,9 @@ def test_flows_equal_a_model_after_deletions_backfills_and_expiry(tmp_path: Path
         for kind in RESULTS:
             history.add_flow(kind)
         later: list[Callable[[], Any]] = [history.erase, history.keep_results, history.add_flow,
-                                          lambda: history.expire(calendar)]
+                                          history.rebuild_chain, lambda: history.expire(calendar)]
         history.rng.shuffle(later)
-        for step in history.send, history.send, history.rebuild, history.rebuild, *later:
+        for step in history.send, history.rebuild_chain, history.rebuild, *later, history.rebuild_chain:
             for each in step, history.send, history.rebuild:
                 each()
                 history.check()
@@ -68,7 +68,6 @@ def test_corrections_reach_a_postgresql_sink_through_kills_of_the_leader() -> No
 
         def check() -> None:
             history.check()
-            delivered.extend(row["origin"] for row in events.rows if row["origin"] not in delivered)
             for one in view, table:
                 query = f"SELECT {one.kind.columns} FROM {one.name}"
                 becomes(lambda query=query: rows_there(query), sorted(one.expected()), query)
@@ -87,8 +86,11 @@ def test_corrections_reach_a_postgresql_sink_through_kills_of_the_leader() -> No
             thread.join()
 
         history.during = kill_the_leader
-        for step in history.rebuild, history.erase, history.rebuild:
+        history.consumers = " CONSUMERS FROM NOW"
+        for step in history.rebuild, lambda: history.rebuild_chain(events), history.erase, history.rebuild:
+            before = len(events.rows)
             history.send()
+            delivered.extend(row["origin"] for row in events.rows[before:])
             check()
             step()
             check()

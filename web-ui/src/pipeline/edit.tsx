@@ -82,7 +82,7 @@ function Plan({ steps }: { steps: Step[] }) {
             {step.action === "unlisted" ? "affects" : step.action} {step.name}
           </Status>
           {step.notice && <p>{step.notice[0]!.toUpperCase() + step.notice.slice(1)}.</p>}
-          {step.action === "rebuild" && <p class="dim">The old view answers until the new one is complete.</p>}
+          {step.action === "rebuild" && step.kind === "view" && <p class="dim">The old view answers until the new one is complete.</p>}
           {step.notes.map((note) => (
             <p key={note}>{note}</p>
           ))}
@@ -165,13 +165,26 @@ function PlanDialog({
   );
 }
 
+const isDerived = (statement: string) => /^CREATE (STREAM|TABLE) /.test(statement) && /\bAS\s+SELECT\b/.test(statement);
+
+const rebuildClauses = [
+  ["FROM RETAINED", "Give up the results of expired events"],
+  ["WITH CURRENT TABLES", "Join old events with the present rows of tables"],
+  ["CONSUMERS FROM NOW", "Let sinks and consumer groups go on with later events"],
+] as const;
+
 export function SqlEditor({ name, stream, ...ends }: Ends & { name: string; stream: string }) {
   const field = useFields();
   const title = `SQL of ${name}`;
+  // On a line of its own, because the statement may end in a comment.
+  const script = () => {
+    const allowed = field("stored") === "REBUILD" ? rebuildClauses.flatMap(([clause]) => (field(clause) ? clause : [])) : [];
+    return field("stored") ? `${field("sql").replace(/[\s;]+$/, "")}\n${[field("stored"), ...allowed].join(" ")}` : field("sql");
+  };
   return (
     <WithDefinition title={title} name={name} stream={stream} close={ends.close}>
       {({ shard, statement }) => (
-        <PlanDialog title={title} shard={shard} fields={field} script={() => field("sql")} {...ends}>
+        <PlanDialog title={title} shard={shard} fields={field} script={script} mayLose={field("FROM RETAINED") ? name : ""} {...ends}>
           <label>
             SQL
             <textarea
@@ -183,6 +196,19 @@ export function SqlEditor({ name, stream, ...ends }: Ends & { name: string; stre
               defaultValue={statement}
             />
           </label>
+          {isDerived(statement) && (
+            <Select
+              label="Stored events"
+              name="stored"
+              of={[
+                ["", "Choose, if the SELECT changes"],
+                ["REBUILD", "Compute them again, with all flows behind them (REBUILD)"],
+                [/\bFROM NOW\b/.test(statement) ? "KEEP RESULTS" : "FROM NOW", "Keep them, and change only later events"],
+              ]}
+            />
+          )}
+          {field("stored") === "REBUILD" &&
+            rebuildClauses.map(([clause, label]) => <Check key={clause} label={`${label} (${clause})`} name={clause} />)}
         </PlanDialog>
       )}
     </WithDefinition>

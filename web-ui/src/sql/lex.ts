@@ -73,6 +73,8 @@ export function dangerOf(statement: string): { about: string; name?: string; str
   const found = code(statement);
   if (isWord(found[0], "ALTER") && isWord(found[1], "MATERIALIZED", "VIEW"))
     return { about: "It changes a view for everybody. A dropped column loses its values, and REBUILD computes all rows again." };
+  if (isWord(found[0], "ALTER", "CREATE") && found.some((t) => isWord(t, "REBUILD")) && !found.some((t) => isWord(t, "VIEW")))
+    return { about: "It computes the stored events again, with all flows behind them. Queries wait until that is done." };
   if (isWord(found[0], "ALTER")) return { about: "It changes a stream for everybody. A shorter RETAIN or a smaller MAX deletes events." };
   if (isWord(found[0], "FLUSH"))
     return { about: "It closes every window of the view that its furthest watermark has passed: what comes later for them is late." };
