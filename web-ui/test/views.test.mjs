@@ -91,6 +91,25 @@ test("derived streams and tables are listed once, and lead to their rows and eve
   await page.context().close();
 });
 
+test("New view offers unique values, and a view shows their sketch as a count", async () => {
+  await node.sql("CREATE STREAM visits (who TEXT, ts TIMESTAMP, EVENT TIME ts) PARTITIONS 1");
+  await node.send("visits", Array.from({ length: 46 }, (_, i) => ({ who: `u${i % 29}`, ts: at(i < 23 ? 0 : 1) })));
+  const page = await tab(`${node.url}/views`);
+  await page.getByRole("button", { name: "New view" }).click();
+  await page.getByLabel("Stream", { exact: true }).selectOption("visits");
+  await page.getByLabel("Measure").selectOption("unique values of who");
+  await page.getByText(/hll\(who\) AS unique_who/).waitFor();
+  await page.getByRole("button", { name: "Create view" }).click();
+  await page.getByRole("heading", { name: "visits_totals", level: 1 }).waitFor();
+  await page.getByRole("columnheader", { name: "unique_who (unique count)" }).waitFor();
+  await page.getByRole("table").getByRole("cell", { name: "23", exact: true }).nth(3).waitFor();
+  await page.goto(`${node.url}/views/visits_totals/chart?chart=number`);
+  await page.locator(".builder-chart").getByText("29", { exact: true }).waitFor();
+  assert.match(await page.locator(".builder-sql pre").textContent(), /hll_count\(hll_merge\(unique_who\)\)/);
+  noFaults(page);
+  await page.context().close();
+});
+
 test("New view creates a view without SQL", async () => {
   const page = await tab(`${node.url}/views`);
   await page.getByRole("button", { name: "New view" }).click();

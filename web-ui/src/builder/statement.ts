@@ -96,7 +96,7 @@ const ways: Record<Metric["kind"] | "events", Record<string, Way>> = {
 export const waysOf = (metric: Metric | undefined) => ways[metric?.kind ?? "events"];
 
 // A field of a stream, or a column of a view or a table.
-export type Operand = Pick<Field, "name" | "sql" | "type" | "isDeclared">;
+export type Operand = Pick<Field, "name" | "sql" | "type" | "isDeclared"> & { isSketch?: boolean }; // of hll()
 export interface Measure {
   how: string; // a key of waysOf()
   of?: Operand;
@@ -132,7 +132,9 @@ export const namedSql = (sql: string, name: string) => (sql === ident(name) ? sq
 
 // `share`: the condition of the events whose share is measured.
 export const aggregateOf = (metric: Metric | undefined, { how, of }: Measure, share = "true") =>
-  waysOf(metric)[how]!.sql(how === "share" ? share : !of ? "_value ->> 'value'" : how === "distinct" ? of.sql : numberSql(of));
+  of?.isSketch
+    ? `hll_count(hll_merge(${of.sql}))`
+    : waysOf(metric)[how]!.sql(how === "share" ? share : !of ? "_value ->> 'value'" : how === "distinct" ? of.sql : numberSql(of));
 
 export function statementOf({ stream, time, conditions, metric, measures, share, by, ranking, zone, bucket, overlaps }: Plan): string {
   const nameOf = (m: Measure) => (overlaps ? "window_" : "") + measureName(m, measures);

@@ -7,14 +7,16 @@ import { declaredTimeSql } from "./scope.ts";
 // What is computed for each group; without a field, the number of events.
 export interface Measure {
   of?: Field;
-  how: "avg" | "sum";
+  how: "avg" | "sum" | "hll";
 }
 export const events: Measure = { how: "sum" };
-export const measureLabel = ({ of, how }: Measure) => (of ? `${how === "avg" ? "mean" : "sum"} of ${of.name}` : "events");
+const measureWords = { avg: "mean", sum: "sum", hll: "unique" };
+export const measureLabel = ({ of, how }: Measure) =>
+  of ? `${measureWords[how]}${how === "hll" ? " values" : ""} of ${of.name}` : "events";
 // A member of an undeclared stream may be a number in some events and text in others.
 export const numberSql = (f: Pick<Field, "sql" | "isDeclared">) =>
   f.isDeclared ? f.sql : `iif(typeof(${f.sql}) = 'text', NULL, ${f.sql})`;
-export const measureSql = ({ of, how }: Measure) => (of ? `${how}(${numberSql(of)})` : "count(*)");
+export const measureSql = ({ of, how }: Measure) => (of ? `${how}(${how === "hll" ? of.sql : numberSql(of)})` : "count(*)");
 
 export const columnName = (name: string) =>
   name
@@ -23,8 +25,7 @@ export const columnName = (name: string) =>
     .replace(/\W+/g, "_")
     .replace(/^_+|_+$/g, "")
     .replace(/^(?=\d|$)/, "c");
-const measureItem = (m: Measure) =>
-  `${measureSql(m)} AS ${m.of ? `${m.how === "avg" ? "mean" : "sum"}_${columnName(m.of.name)}` : "events"}`;
+const measureItem = (m: Measure) => `${measureSql(m)} AS ${m.of ? `${measureWords[m.how]}_${columnName(m.of.name)}` : "events"}`;
 export const fieldItem = (f: Field) => (f.isDeclared ? f.sql : `${f.sql} AS ${ident(columnName(f.name))}`);
 
 // The time of an event for a chart: its event time, else the first time that it has, else its arrival.

@@ -184,7 +184,7 @@ export interface Definition {
   lateness: string;
   size: string;
   withholds: boolean; // EMIT FINAL: an open window has no rows yet
-  measures: Map<string, string>; // column -> what combines its values across keys: sum, min, max; or "", if nothing does
+  measures: Map<string, string>; // column -> what combines its values across keys: sum, min, max, hll_merge; or "", if nothing does
   primaryKey?: string[]; // of a table
 }
 // The items of the SELECT list: up to the FROM that stands outside of parentheses and quotes.
@@ -205,8 +205,9 @@ function selected(statement: string): string[] {
 const unquoted = (name: string) => name.replace(/^"|"$/g, "").replaceAll('""', '"');
 export const isKey = (d: Definition, column: string) =>
   d.primaryKey?.includes(column) ?? (!d.measures.has(column) && !/^window_(start|end)$/.test(column));
+export const isSketch = (d: Definition, column: string) => d.measures.get(column) === "hll_merge";
 const aggregate =
-  /\b(count|sum|total|min|max|avg|first|last|approx_\w+|arg_?m(?:in|ax)|m(?:in|ax)_by|(?:first|last)_value|var\w*|stddev\w*)\s*\(/i;
+  /\b(count|sum|total|min|max|avg|first|last|approx_\w+|arg_?m(?:in|ax)|m(?:in|ax)_by|(?:first|last)_value|var\w*|stddev\w*|hll|hll_merge|uniq\w*)\s*\(/i;
 export function readDefinition(lines: string[]): Definition {
   const stored = lines.find((l) => /^CREATE\s/i.test(l)) ?? "";
   const measures = new Map<string, string>();
@@ -217,8 +218,8 @@ export function readDefinition(lines: string[]): Definition {
     while (/\([^()]*\)/.test(outer)) outer = outer.replace(/\([^()]*\)/g, "");
     const alone = /\bDISTINCT\b/i.test(expression)
       ? ""
-      : (/^(count|sum|total|min|max)(\s+FILTER\s*)?$/i.exec(outer)?.[1]?.toLowerCase() ?? "");
-    measures.set(unquoted(name), alone === "count" || alone === "total" ? "sum" : alone);
+      : (/^(count|sum|total|min|max|hll|hll_merge)(\s+FILTER\s*)?$/i.exec(outer)?.[1]?.toLowerCase() ?? "");
+    measures.set(unquoted(name), alone === "count" || alone === "total" ? "sum" : alone === "hll" ? "hll_merge" : alone);
   }
   return {
     lines: lines.filter((l) => l !== stored),

@@ -104,7 +104,7 @@ function isZeroWithoutRows(column: string, traits: Traits, rowCount: number): bo
 }
 
 const addsUpOverTime = (column: string, { totals }: Traits) =>
-  (totals?.some((total) => total.name === column && total.adds_up) ?? (isCountOrSum(column) && !/distinct/i.test(column))) ||
+  (totals?.some((total) => total.name === column && total.adds_up) ?? (isCountOrSum(column) && !/distinct|hll_count/i.test(column))) ||
   /^(events|increase|sum_\w+)$/.test(column);
 
 // The newest rows may be on their way. Only after this time does their absence mean that there are none.

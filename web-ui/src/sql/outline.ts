@@ -51,7 +51,7 @@ export function clauseOf(sql: string, name: "group by" | "having" | "limit"): st
 export function isCountOrSum(sql: string): boolean {
   const flat = topLevel(sql);
   if (/^round\(_*\)$/i.test(flat)) return isCountOrSum(cut(sql.slice(6, -1), /(,)/)[0]!);
-  return /^(count|count_if|approx_count_distinct|sum|total)\s*\(_*\)(\s*filter\s*\(_*\))?(\s*[*/]\s*[\d.]+)*$/i.test(flat);
+  return /^(count|count_if|approx_count_distinct|hll_count|sum|total)\s*\(_*\)(\s*filter\s*\(_*\))?(\s*[*/]\s*[\d.]+)*$/i.test(flat);
 }
 
 export function outlineOf(sql: string): Outline | undefined {

@@ -18,7 +18,7 @@ export function traitsOf(sql: string): Traits {
   const [outline, limit] = [outlineOf(sql), parseInt(clauseOf(sql, "limit"))];
   const totals = outline?.items
     .filter((item) => isCountOrSum(item.sql))
-    .map((item) => ({ name: item.name, adds_up: !/^(round\()*(approx_count_distinct|\w+\s*\(\s*distinct)\b/i.test(item.sql) }));
+    .map((item) => ({ name: item.name, adds_up: !/^(round\()*(approx_count_distinct|hll_count|\w+\s*\(\s*distinct)\b/i.test(item.sql) }));
   return {
     ...(limit >= 0 && { limit }),
     ...(clauseOf(sql, "having") !== "" && { has_having: true }),

@@ -28,6 +28,7 @@ export function NewView({ close }: { close: () => void }) {
       { of, how: "sum" },
       { of, how: "avg" },
     ]),
+    ...groups.filter((f) => !f.isMeasure).map((of): Measure => ({ of, how: "hll" })),
   ];
   const by = groups.find(({ name }) => name === field("by"));
   const write = () => {

@@ -11,7 +11,7 @@ import { waysOf } from "../builder/statement.ts";
 import { formOfAddress } from "../dashboard/origin.ts";
 import { agedSql, ageFor, askedAge, isNarrowed, narrow, narrowedSql, setAge, timeNow, timesNow, zoneOfDays } from "../events/scope.ts";
 import { ident, sql, useResource } from "../server/api.ts";
-import { type Definition, hasFixedWindows, isKey, serverNow, type Standing } from "../server/views.ts";
+import { type Definition, hasFixedWindows, isKey, isSketch, serverNow, type Standing } from "../server/views.ts";
 import { Pick } from "../ui/choice.tsx";
 import { Shown } from "../ui/states.tsx";
 import { ranges, TimeRange } from "../ui/time-range.tsx";
@@ -37,7 +37,7 @@ async function find(name: string, wanted: string, signal: AbortSignal) {
 }
 
 function offersOf(columns: Column[], d: Definition): Offered {
-  const all = columns.map((c) => ({ ...c, sql: ident(c.name), isDeclared: true }));
+  const all = columns.map((c) => ({ ...c, sql: ident(c.name), isDeclared: true, isSketch: isSketch(d, c.name) }));
   const numbers = all.filter((c) =>
     d.measures.size > 0 ? d.measures.has(c.name) && /^(INTEGER|REAL|)$/.test(c.type) : /^(INTEGER|REAL)$/.test(c.type),
   );
@@ -48,10 +48,10 @@ function offersOf(columns: Column[], d: Definition): Offered {
     ways[how]!.takes === "number"
       ? numbers.filter((c) => /^(min|max)$/.test(how) || (d.measures.get(c.name) ?? "sum") === "sum")
       : ways[how]!.takes
-        ? all
+        ? [...all].sort((a, b) => Number(b.isSketch) - Number(a.isSketch))
         : [];
   const splits = all.filter(
-    (c) => !/^window_(start|end)$/.test(c.name) && (d.measures.size === 0 || isKey(d, c.name) || !numbers.includes(c)),
+    (c) => !/^window_(start|end)$/.test(c.name) && !c.isSketch && (d.measures.size === 0 || isKey(d, c.name) || !numbers.includes(c)),
   );
   // Few rows share the value of a table's primary key.
   const isUnlikely = (c: Column) => Number(d.measures.size === 0 ? isKey(d, c.name) || c.type !== "TEXT" : !isKey(d, c.name));
@@ -81,12 +81,18 @@ function Loaded(props: Props & Awaited<ReturnType<typeof find>> & { changes: Pro
   const overlaps = time !== undefined && windows === "hop"; // an event counts several times, so there is no total
   const offers = offersOf(columns, d);
   // Version 0.8 has the column in `y`, and the type of the chart in `show`.
-  const aggregates = offers.takenBy("max").filter((c) => d.measures.has(c.name));
+  const aggregates = [
+    ...offers.takenBy("distinct").filter((c) => c.isSketch),
+    ...offers.takenBy("max").filter((c) => d.measures.has(c.name)),
+  ];
   const y = (aggregates.find((c) => c.name === asked("y")) ?? aggregates[0])?.name;
   const total = offers.splits.some((c) => isKey(d, c.name)) && (asked("by") || !hasWindows) ? "bars" : "number";
   const choices = choicesOf(
     offers,
-    { measure: y ? `${d.measures.get(y) || "max"}:${y}` : "events", chart: !hasWindows || asked("show") === "total" ? total : "" },
+    {
+      measure: y ? `${isSketch(d, y) ? "distinct" : d.measures.get(y) || "max"}:${y}` : "events",
+      chart: !hasWindows || asked("show") === "total" ? total : "",
+    },
     !time ? ["columns", "line"] : overlaps ? ["bars", "number"] : [],
   );
 

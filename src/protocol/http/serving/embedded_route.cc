@@ -49,7 +49,7 @@ const syntax::Expr* count_or_sum(const syntax::Expr& expr) {
     const bool is_scaled =
         (expr.is(syntax::Op::multiply) || expr.is(syntax::Op::divide)) && expr.args[1]->kind == syntax::Kind::number;
     if (is_scaled || (expr.is_call("round") && !expr.args.empty())) return count_or_sum(*expr.args[0]);
-    for (const char* name : {"count", "count_if", "approx_count_distinct", "sum", "total"})
+    for (const char* name : {"count", "count_if", "approx_count_distinct", "hll_count", "sum", "total"})
         if (expr.is_call(name) && expr.over == nullptr) return &expr;
     return nullptr;
 }
@@ -94,7 +94,7 @@ OrderedJson traits_of(const std::string& tile_sql) {
         if (total == nullptr) continue;
         OrderedJson one = OrderedJson::object();
         one["name"] = item.alias.value_or(std::string(tree.text(item.span)));
-        one["adds_up"] = !total->is_distinct && !total->is_call("approx_count_distinct");
+        one["adds_up"] = !total->is_distinct && !total->is_call("approx_count_distinct") && !total->is_call("hll_count");
         totals.push_back(std::move(one));
     }
     traits["totals"] = std::move(totals);
