@@ -139,6 +139,8 @@ NEW_STATEMENTS: list[str] = [
     '''CREATE DASHBOARD {}sized AS '{"title": "a", "variables": [{"name": "größe"}], "tiles": []}' ''',
     "CREATE TABLE {}owned (id INTEGER PRIMARY KEY, tenant TEXT) PER CUSTOMER (tenant) KEY UNIQUE ACROSS CUSTOMERS",
     "CREATE STREAM {}twelfth (n INTEGER CHECK (abs(n) > 0) SEMANTICS 12)",
+    "CREATE MATERIALIZED VIEW {}uniques AS SELECT ok, hll(id) AS ids, uniq(n) AS ns FROM {}typed GROUP BY ok",
+    "CREATE STREAM {}timely (ts TIMESTAMP DEFAULT now(), EVENT TIME ts)",
 ]
 
 JSON_EVENTS = """\
