@@ -313,7 +313,7 @@ std::string integer_use(const Printed& before, const Printed& after) {
     if (!parsed) return "in an expression of an earlier version";
     IntegerUses uses(std::move(columns));
     const bool carries = uses.carries(*parsed.value().root);
-    return carries && is_distinct ? "with DISTINCT" : uses.use;
+    return carries && is_distinct ? "with DISTINCT or in hll()" : uses.use;
 }
 
 bool has_new_dedup_key(const record::Schema& from, const record::Schema& to) {

@@ -18,7 +18,7 @@ std::vector<NamedShape> flow_sources(const std::string& stream, const std::strin
 Result<std::vector<ColumnRead>> flow_reads(const FlowQuery& query, const FindStream& find);
 Result<std::vector<ColumnRead>> flow_reads(const CreateView& view, const FindStream& find);
 
-// Returns the text of each argument of an aggregate with DISTINCT. The view remembers their values.
+// Returns the text of each argument of an aggregate with DISTINCT, or of hll(). The view remembers their values.
 std::vector<std::string> distinct_arguments(const CreateView& view);
 
 // As renamed_in_query(). They leave `printed` as it is.

@@ -52,6 +52,7 @@ constexpr Call calls[] = {
     {"grouping", ".*", Type::int4},
     {"bool_and bool_or every", "b", Type::boolean},
     {"stddev variance", "n", Type::float8},
+    {"uniq approx_count_distinct", ".", Type::int8, "count(DISTINCT $1)$>"},
     // These count only the rows that have both values, which is what adding 0 times the other one does.
     {"regr_count", "nn", Type::int8, "count($1 + $2)$>"},
     {"regr_avgx", "ff", Type::float8, "avg($2 + 0.0 * $1)$>"},
@@ -354,9 +355,10 @@ Value Translator::truncated_interval(const Value& unit, const Value& interval) {
 std::string Translator::printed_call(std::string_view form, const Expr& expr, const Values& args, Scope& scope) {
     const std::string whole = form.empty() ? expr.text + "($0)$>" : std::string(form);
     const types::Function* own = types::find_function(expr.text, args.size());
-    const bool is_aggregate = expr.text.ends_with("_agg") || expr.text.starts_with("regr_") ||
-                              has_word("bool_and bool_or every stddev variance", expr.text) ||
-                              (own != nullptr && own->kind == types::Kind::aggregate);
+    const bool is_aggregate =
+        expr.text.ends_with("_agg") || expr.text.starts_with("regr_") ||
+        has_word("bool_and bool_or every stddev variance uniq approx_count_distinct", expr.text) ||
+        (own != nullptr && own->kind == types::Kind::aggregate);
     scope.has_aggregate = scope.has_aggregate || (is_aggregate && expr.over == nullptr);
     std::string out;
     for (std::size_t i = 0; i < whole.size(); ++i) {

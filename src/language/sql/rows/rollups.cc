@@ -87,7 +87,7 @@ Status RowViewPlanner::check_sketches() {
         return refuse(0,
                       "a sketch cannot subtract, so a view can have hll() and hll_merge() only if it groups the events "
                       "of a stream, or only filters and groups one view with TUMBLE or HOP, or one rollup. For rows "
-                      "that change, use count(DISTINCT x), or end the statement with REFRESH EVERY 1m");
+                      "that change, use count(DISTINCT x)");
     }
     return {};
 }

@@ -146,9 +146,7 @@ Result<std::string> RowViewPlanner::plan_window_aggregate(RowScope& scope, const
                                          "first_value, last_value or an aggregate such as sum"));
     }
     if (gives_hll(kind))
-        return refuse(call.token, concat(call.text,
-                                         "() cannot have OVER in a view that follows each change: end the "
-                                         "statement with REFRESH EVERY 1m, or use it in a query"));
+        return refuse(call.token, call.text + "() cannot have OVER in a view, because a sketch cannot subtract");
     if (kind == AggregateKind::count_distinct || call.is_distinct || (!call.order_by.empty() && !call.is_within_group))
         return refuse(call.token,
                       "an aggregate with OVER cannot have DISTINCT or an ORDER BY of its own: compute it with GROUP BY "

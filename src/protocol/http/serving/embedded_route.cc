@@ -94,7 +94,8 @@ OrderedJson traits_of(const std::string& tile_sql) {
         if (total == nullptr) continue;
         OrderedJson one = OrderedJson::object();
         one["name"] = item.alias.value_or(std::string(tree.text(item.span)));
-        one["adds_up"] = !total->is_distinct && !total->is_call("approx_count_distinct") && !total->is_call("hll_count");
+        one["adds_up"] =
+            !total->is_distinct && !total->is_call("approx_count_distinct") && !total->is_call("hll_count");
         totals.push_back(std::move(one));
     }
     traits["totals"] = std::move(totals);
