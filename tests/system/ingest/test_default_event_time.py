@@ -8,7 +8,8 @@ from support import postgres
 from support.applying import applies, edited, matches_its_definitions
 from support.harness import Server
 from support.kafka_port import KafkaServer, kcat
-from support.row_views import create, refusal, send
+from support.row_views import create, send
+from support.statements import refusal
 from support.targets import becomes, settings
 
 OLD = "2020-01-01T00:00:00.000Z"
@@ -107,11 +108,11 @@ def test_a_stream_gains_and_loses_the_default_of_its_event_time() -> None:
         send(server, "s", [{"id": "old", "time": OLD}])
         script = matches_its_definitions(server)
         [step] = applies(server, edited(script, "time TIMESTAMP", "time TIMESTAMP DEFAULT now()"))
-        assert "SET DEFAULT now()" in step
+        assert "ALTER COLUMN time SET DEFAULT" in step
         matches_its_definitions(server)
         server.sql("CREATE STREAM later AS SELECT id, time FROM s")
         send(server, "s", [{"id": "a"}])
-        assert "EVENT TIME" in refusal(server, "ALTER STREAM s ALTER time SET DEFAULT '2020-01-01'")[0]
+        assert "EVENT TIME" in refusal(server, "ALTER STREAM s ALTER time SET DEFAULT '2020-01-01'")
         server.sql("ALTER STREAM s ALTER time DROP DEFAULT")
         server.kill()
         server.start()
@@ -128,11 +129,11 @@ def test_only_a_timestamp_that_is_no_key_gets_the_time_of_arrival() -> None:
                              "t DATE DEFAULT now(), EVENT TIME t": "needs a TIMESTAMP",
                              "t TIMESTAMP FROM '$.a.t' DEFAULT now(), EVENT TIME t": "top-level",
                              "t TIMESTAMP DEFAULT now(), EVENT TIME t, DEDUP KEY (t) WITHIN 1d": "DEDUP KEY"}.items():
-            assert why in refusal(server, f"CREATE STREAM s ({columns})")[0]
+            assert why in refusal(server, f"CREATE STREAM s ({columns})", 400)
 
 
 def test_the_default_of_an_event_time_waits_for_the_data_format() -> None:
     with Server(env={"WEIR_STORAGE_HOLD_FORMAT": "true"}) as server:
-        assert "an EVENT TIME with DEFAULT now()" in refusal(server, STREAM)[0]
+        assert "an EVENT TIME with DEFAULT now()" in refusal(server, STREAM, 503)
         server.sql(STREAM.replace(" DEFAULT now()", ""))
-        assert "an EVENT TIME with DEFAULT now()" in refusal(server, "ALTER STREAM s ALTER time SET DEFAULT now()")[0]
+        assert "an EVENT TIME with DEFAULT now()" in refusal(server, "ALTER STREAM s ALTER time SET DEFAULT now()", 503)

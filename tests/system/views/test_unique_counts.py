@@ -3,7 +3,6 @@ import base64
 import glob
 import json
 import pathlib
-import re
 import tempfile
 from typing import Any
 
@@ -11,7 +10,7 @@ import pytest
 from support import postgres
 from support.applying import alter, applies, edited, matches_its_definitions
 from support.harness import Server, wait_for
-from support.row_views import START, create, refusal, send
+from support.row_views import START, create, send
 from support.statements import answer_of, settled
 from support.targets import becomes, settings
 from support.three_nodes import Cluster
@@ -144,5 +143,6 @@ def test_views_with_sketches_wait_for_the_data_format() -> None:
                           "CREATE MATERIALIZED VIEW w AS SELECT hll(u) AS us FROM (SELECT u FROM s)",
                           "CREATE MATERIALIZED VIEW w AS SELECT id, hll_count(b) AS n FROM t",
                           "ALTER MATERIALIZED VIEW v ADD COLUMN us AS hll(u)"):
-            assert re.search("format|SEMANTICS", refusal(server, statement)[0]), statement
+            status, _, body = server.sql_answer(statement)
+            assert status in (400, 503) and b"SEMANTICS" in body, (statement, body)
         assert server.sql("SELECT hll_count(hll(u)) FROM s") == [[0]]
