@@ -66,7 +66,11 @@ Result<CreateView> parsed_again(const CreateView& view) {
         return make_error(Errc::invalid_argument, "with these columns, ", view.name,
                           " would be invalid: its HAVING must not name a dropped column, and a new column can only "
                           "use terms of GROUP BY and the aggregates ",
-                          aggregate_names);
+                          aggregate_names,
+                          view.semantics >= since::unique_counts
+                              ? ""
+                              : concat(". But ", needs_semantics("hll() or uniq()", since::unique_counts),
+                                       ", which CREATE OR REPLACE can give the view"));
     return make_error(parsed.error().code, "with these columns, ", view.name,
                       " would be invalid: ", parsed.error().detail);
 }
