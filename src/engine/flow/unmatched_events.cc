@@ -2,7 +2,7 @@
 
 #include "base/check.h"
 #include "base/wire.h"
-#include "flow/row_changes.h"
+#include "flow/follower.h"
 
 #include <algorithm>
 #include <cstring>
