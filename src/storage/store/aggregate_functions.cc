@@ -470,7 +470,7 @@ class MovingSketch {
     static constexpr StateTakes takes = StateTakes::values;
     void add(ArgumentValues row) { values_.emplace_back(row[0]); }
     void remove(ArgumentValues) {
-        values_.pop_front();
+        if (!values_.empty()) values_.pop_front();
         sketch_.clear();
         added_ = 0;
     }
