@@ -121,6 +121,10 @@ SELECT count(*) OVER (ORDER BY ts::time RANGE 5 PRECEDING) FROM s;
 CREATE MATERIALIZED VIEW unitless AS
   SELECT t, count(*) OVER (ORDER BY t RANGE 20 PRECEDING) AS n FROM (SELECT date_trunc('day', ts) AS t FROM s GROUP BY 1);
 --> error: has no unit
+SELECT count(*) OVER (ORDER BY ts RANGE '20' PRECEDING) FROM s;
+--> error: has no unit
+SELECT count(*) OVER (ORDER BY json_object('day', day) ->> 'day' RANGE 20 PRECEDING) FROM s;
+--> warning: text that is not a number
 SELECT count(*) OVER (ORDER BY strftime('%Y-%m-%d', ts) RANGE 20 PRECEDING) FROM s;
 --> error: between texts
 SELECT n, sum(n) OVER (w RANGE 10 PRECEDING) AS near, sum(n) OVER (w RANGE 400 PRECEDING) AS far,

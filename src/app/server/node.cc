@@ -331,7 +331,7 @@ void Node::make_pools(const Opening& opening) {
     pool.spill = make_spill_budget(*metrics_, opening.settings);
     pool.server_tables = {config_table([this] { return settings_.now()->effective; }),
                           protected_table(*catalog_),
-                          statement::outdated_sql_table(*catalog_),
+                          statement::outdated_sql_table([this]() -> const auto& { return *statements_; }),
                           nodes_table([this] { return shard_states(); }),
                           shards_table([this] { return shard_states(); }),
                           metrics_table(*metrics_),

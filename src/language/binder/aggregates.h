@@ -2,6 +2,7 @@
 #pragma once
 
 #include "record/aggregate_kind.h"
+#include "syntax/tree.h"
 
 #include <string>
 #include <string_view>
@@ -9,6 +10,8 @@
 namespace weir::sql {
 
 using record::AggregateKind;
+
+bool is_aggregate_call(const syntax::Expr& call);  // also by another database's name, but not with OVER
 
 // Of an aggregate over values of this type, as in a TableShape.
 std::string aggregate_type(AggregateKind kind, const std::string& argument, int semantics);

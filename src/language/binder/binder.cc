@@ -792,6 +792,9 @@ class Binder {
             typed_.warn(WarningCode::mixed_types,
                         "RANGE cannot measure a distance between texts; CAST the key of ORDER BY to a number, a DATE "
                         "or a TIMESTAMP");
+        // A member that is text has no distance to another. The conversion warns of it.
+        if (key.type.is_json() && !is_time && typed_.is_query() && typed_.semantics() >= since::corrected_results)
+            typed_.apply(key, "weir_number($1)", of::number);
         microseconds_to_timestamp(typed_, key);
         time_of_day_to_interval(typed_, key);
         if (key.type.has(of::decimal)) {
@@ -808,7 +811,7 @@ class Binder {
                 typed_.apply(*distance, "86400000 * $1", of::interval);
                 if (key.type.measure() == Measure::date) typed_.apply(key, "weir_timestamp($1)", of::timestamp);
             }
-            if (is_time && distance->type.measure() == Measure::number && constant_of(*distance) != 0) {
+            if (is_time && distance->type.is(of::number | of::literal) && constant_of(*distance) != 0) {
                 const std::string count = distance->kind == Kind::number ? distance->text : "20";
                 typed_.warn(WarningCode::assumed_unit,
                             concat("a number in the RANGE of a time has no unit; write one, as in RANGE INTERVAL '",
@@ -1627,6 +1630,10 @@ Reads expression_reads(const syntax::Tree& tree, const Expr& expr, std::span<con
     for (const NamedShape& source : sources)
         scope.sources.emplace_back(source_of(source.shape)).qualifier = source.qualifier;
     return Binder(tree, semantics_newest, nullptr).reads_of(expr, scope);
+}
+
+bool may_give_several_rows(const syntax::Expr& subquery) {
+    return subquery.kind == Kind::subquery && !has_one_row(*subquery.query);
 }
 
 }  // namespace weir::sql::binder

@@ -14,6 +14,9 @@ namespace weir::sql::binder {
 RewrittenQuery flow_as_query(const syntax::Tree& tree, const syntax::Query& query, const FindShape& find,
                              int semantics);
 
+// Whether a subquery for one value may give several rows, which refuses its statement when that happens.
+bool may_give_several_rows(const syntax::Expr& subquery);
+
 // Returns a doubt if the column does not take a value of this type.
 // The types are those of a TableShape, or of a result.
 std::optional<Warning> assignment_doubt(std::string_view column, std::string_view column_type,

@@ -293,7 +293,8 @@ Translation translate_query_of(std::string_view statement, const Definition& def
         };
         Translation out = run(false);
         if (definition.follows_readers_zone() && out.has_local_times) out = run(true);
-        if (!out.error) out.sql += clauses.last;
+        if (out.error) return out;
+        out.respellings.push_back({out.sql += clauses.last, std::string(statement.substr(definition.query_begin))});
         return out;
     });
 }

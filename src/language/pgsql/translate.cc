@@ -131,6 +131,7 @@ Translation Translator::finished(Translation out) {
     out.settings = std::move(settings_);
     out.signals = std::move(signals_);
     out.notices = std::move(notices_);
+    out.respellings = std::move(respellings_);
     out.reads_streams = reads_streams_;
     out.counts_local_days = counts_local_days_;
     for (const Relation* relation : read_) {
@@ -166,6 +167,20 @@ void Translator::notice(std::string_view text) {
     if (std::ranges::count(notices_, text) == 0) notices_.emplace_back(text);
 }
 
+// A text without a call or a qualified name could also be a word of a message.
+void Translator::note_respelling(const std::string& translated, syntax::TokenSpan written) {
+    constexpr std::size_t respellings_max = 256, tokens_max = 64;
+    if (respellings_.size() >= respellings_max || written.last - written.first > tokens_max ||
+        translated.find_first_of("(.") == std::string::npos)
+        return;
+    std::string text;
+    for (std::size_t t = written.first; t < written.last; ++t) {
+        const syntax::Token& token = tree_.tokens[t];
+        append_all(text, t == written.first || tree_.tokens[t - 1].end() == token.position ? "" : " ", token.text);
+    }
+    respellings_.push_back({translated, std::move(text)});
+}
+
 bool Translator::is_on(std::string_view name) const {
     const std::string* value = setting(name);
     return value != nullptr && *value == "on";
@@ -197,6 +212,25 @@ const Relation* Translator::find_relation(std::string_view name) {
 }
 
 }  // namespace detail
+
+std::string in_written_words(std::string_view message, const Translation& translation) {
+    const auto is_inside_word = [message](std::size_t at) {
+        const auto is_of_word = [](char c) { return is_ascii_letter(c) || is_digit(c) || c == '_'; };
+        return at > 0 && at < message.size() && is_of_word(message[at - 1]) && is_of_word(message[at]);
+    };
+    std::string out;
+    for (std::size_t at = 0; at < message.size();) {
+        const Respelling* longest = nullptr;
+        for (const Respelling& one : translation.respellings)
+            if (message.substr(at).starts_with(one.translated) && !is_inside_word(at) &&
+                !is_inside_word(at + one.translated.size()) &&
+                (longest == nullptr || one.translated.size() > longest->translated.size()))
+                longest = &one;
+        out += longest != nullptr ? std::string_view(longest->written) : message.substr(at, 1);
+        at += longest != nullptr ? longest->translated.size() : 1;
+    }
+    return out;
+}
 
 void add_column(std::vector<Relation>& relations, std::string_view table, std::string_view kind,
                 std::string_view column, std::string_view type, bool is_uuid, std::string_view default_value) {

@@ -96,6 +96,11 @@ struct SetConfig {
     bool is_local = false;
 };
 
+// A part of a translation, and what the client has written in its place.
+struct Respelling {
+    std::string translated, written;
+};
+
 struct Translation {
     std::optional<Problem> error;   // if there is one, the rest is empty
     std::string sql{};              // one statement. types.h says what its values are
@@ -111,7 +116,11 @@ struct Translation {
     std::vector<std::string> relations{};  // the stored ones that it names
     bool counts_local_days = false;        // it moves a time by days that can have 23 or 25 hours
     bool has_local_times = false;          // one of those, or the result, has a `timestamp` column
+    std::vector<Respelling> respellings{};
 };
+
+// Returns a message about the translated SQL with each part that it quotes as the client has written it.
+std::string in_written_words(std::string_view message, const Translation& translation);
 
 // `text` is one SELECT, VALUES, WITH or TABLE, also in parentheses, with or without ';'. `parameters` may be fewer
 // than the text uses, unless the SQL is to be run. EXPLAIN may stand before it, and then also before a query that only

@@ -229,6 +229,7 @@ Checked<> Session::run_own(Portal& portal, std::string& tag) {
                      .earlier = may_edit ? held_.find(change.table) : nullptr,
                      .reads_held = TRY(rows_of(portal.held))};
     Checked<Answer> ran = engine.run_own(job, command, own);
+    respell_messages(ran, portal.translation);
     if (!ran && command.definition && command.definition->is_incremental() && portal.translation.counts_local_days &&
         (ran.error().state == "0A000" || ran.error().state == "42601"))
         append_all(ran.error().message, ". In the session's zone, ", zone,

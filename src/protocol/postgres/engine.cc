@@ -226,6 +226,15 @@ Problem problem_of(const Error& error) {
     return {state_of_error(error), error.detail, error.position};
 }
 
+void respell_messages(Checked<Answer>& answer, const pgsql::Translation& translation) {
+    if (!answer) {
+        answer.error().message = pgsql::in_written_words(answer.error().message, translation);
+        return;
+    }
+    for (Warning& warning : answer.value().warnings)
+        warning.text = pgsql::in_written_words(warning.text, translation);
+}
+
 Problem no_relation(std::string_view name) {
     return {"42P01", concat("relation \"", name, "\" does not exist")};
 }

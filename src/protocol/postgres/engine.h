@@ -41,6 +41,9 @@ struct Answer {
     std::int64_t changed = 0;  // rows, of an INSERT, UPDATE or DELETE
 };
 
+// Makes the error and the warnings quote the client's SQL, and not its translation.
+void respell_messages(Checked<Answer>& answer, const pgsql::Translation& translation);
+
 // How one of our own statements runs.
 struct OwnStatement {
     std::string text;

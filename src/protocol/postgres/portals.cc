@@ -215,6 +215,7 @@ Checked<> Session::run_query(Portal& portal) {
     const std::vector<const statement::HeldRows*> held = TRY(rows_of(portal.held));
     Checked<Answer> answered =
         std::exchange(engine_, nullptr)->run_query(job, command.text, portal.translation, variables_.zone().name, held);
+    respell_messages(answered, portal.translation);
     if (!answered && answered.error().state.empty()) wanted_ = Need::turn;
     Answer answer = TRY(std::move(answered));
     began_us_.reset();

@@ -4,6 +4,7 @@
 #include "base/format_rules.h"
 #include "base/semantics_rules.h"
 #include "base/text.h"
+#include "binder/doubts.h"
 #include "binder/edits.h"
 #include "binder/names.h"
 #include "definitions/saved_query.h"
@@ -15,6 +16,7 @@
 #include "sql/row_plan.h"
 #include "sql/same_sql.h"
 #include "sql/script.h"
+#include "statement/plans/sql_check.h"
 #include "syntax/parser.h"
 #include "syntax/semantics_clause.h"
 
@@ -32,6 +34,7 @@ struct Examined {
     bool is_bound = false;  // without an error, and with the columns of all its tables
     std::vector<std::string> old_results = {};
     Status runs = {};
+    std::string risk = {};  // a refusal that depends on the rows
 };
 
 Examined examine_query(const std::string& query, apply::Relations& relations) {
@@ -51,10 +54,19 @@ Examined examine_query(const std::string& query, apply::Relations& relations) {
     // The values of parameters might have prevented an error.
     if (!bound) return {.runs = knows_all && sql::parameters_in(query).empty() ? Status(bound.error()) : Status()};
     Warnings doubts = bound.value().warnings;
-    for (const sql::DoubtfulName& name : sql::doubtful_names(query, find))
+    std::string risk;
+    for (const sql::DoubtfulName& name : sql::doubtful_names(query, find)) {
         if (name.member.empty()) doubts.push_back(name.warning);
+        if (!name.member.empty() && is_refused(name.warning.code, SqlUse::query))
+            risk = concat("if an event of ", name.relation, " has the member ", name.member, ": ", name.warning.text);
+    }
+    if (const auto parsed = syntax::read_query(query, syntax::Grammar::weir))
+        for (const syntax::Expr& expr : parsed.value().tree.exprs)
+            if (sql::binder::may_give_several_rows(expr))
+                risk = concat("if ", parsed.value().tree.text(expr.span),
+                              " gives several rows; write IN, an aggregate, or ORDER BY with LIMIT 1");
     std::erase_if(doubts, [](const Warning& doubt) { return doubt.code == WarningCode::unbound_condition; });
-    return {knows_all, std::move(bound).value().old_results, refuse_doubts(SqlUse::query, doubts)};
+    return {knows_all, std::move(bound).value().old_results, refuse_doubts(SqlUse::query, doubts), std::move(risk)};
 }
 
 std::vector<sql::ScriptStatement> queries_of(std::string_view script) {
@@ -78,8 +90,10 @@ std::string with_sample_truths(const std::string& query, const apply::StoredSql&
 
 class OutdatedRows {
   public:
-    explicit OutdatedRows(const catalog::CatalogSnapshot& present)
+    // `everywhere` also knows the relations of other shards. Without it, nothing blocks.
+    explicit OutdatedRows(const catalog::CatalogSnapshot& present, apply::Relations* everywhere = nullptr)
         : present_(present),
+          everywhere_(everywhere),
           relations_([this](std::string_view name) { return find_table(name); },
                      [this](std::string_view name) { return present_.source(name); },
                      [this](const std::string& name) { return apply::bound_plain_view(*present_.objects, name); }) {}
@@ -115,13 +129,15 @@ class OutdatedRows {
 
     void add_text(const std::string& kind, const std::string& name, const apply::StoredText& text) {
         for (const sql::ScriptStatement& query : queries_of(text.bound.sql)) {
-            Examined found = examine_query(query_as_it_runs(query.text, text.bound.has_old_rules), relations_);
+            Examined found = examine_query(query_as_it_runs(query.text, text.bound.has_old_rules),
+                                           everywhere_ != nullptr ? *everywhere_ : relations_);
             if (found.old_results.empty() && syntax::stated_semantics(query.text) == semantics_of_old_query)
                 found.old_results = {concat("it ends with SEMANTICS ", semantics_of_old_query)};
             if (found.runs)
                 add(kind, name, text.part, old_result_problem, join_with(found.old_results, "; "));
             else
                 add(kind, name, text.part, "refused", found.runs.error().detail);
+            if (found.runs) add(kind, name, text.part, "may be refused", found.risk);
         }
     }
 
@@ -140,6 +156,7 @@ class OutdatedRows {
     }
 
     const catalog::CatalogSnapshot& present_;
+    apply::Relations* const everywhere_;
     sql::TableShape shape_;
     apply::Relations relations_;
     query::OwnedRows rows_;
@@ -206,10 +223,13 @@ bool keeps_old_result(const catalog::CatalogSnapshot& present, const catalog::Vi
     return OutdatedRows(present).has_old_result(flow);
 }
 
-query::ServerTable outdated_sql_table(const catalog::Catalog& catalog) {
+query::ServerTable outdated_sql_table(std::function<const Context&()> context) {
     return {"sys.outdated_sql", query::RowsFrom::every_shard,
             query::typed_columns("kind TEXT, name TEXT, part TEXT, problem TEXT, reason TEXT"),
-            [&catalog] { return OutdatedRows(*catalog.snapshot()).list(); }};
+            [context = std::move(context)] {
+                SqlCheck check(context());
+                return OutdatedRows(check.definitions(), &check.relations).list();
+            }};
 }
 
 }  // namespace weir::statement

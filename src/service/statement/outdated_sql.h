@@ -10,8 +10,10 @@
 #include "catalog/catalog.h"
 #include "definitions/stored_sql.h"
 #include "query/tables.h"
+#include "statement/context.h"
 
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <string_view>
 
@@ -47,6 +49,7 @@ std::string by_rules_of(Format in_force, std::string statement);
 // Whether sys.outdated_sql lists this flow with an old result.
 bool keeps_old_result(const catalog::CatalogSnapshot& present, const catalog::ViewDefinition& flow);
 
-query::ServerTable outdated_sql_table(const catalog::Catalog& catalog);  // the catalog outlives it
+// Its rows wait briefly for the columns of other shards. A query gets them before it takes a worker.
+query::ServerTable outdated_sql_table(std::function<const Context&()> context);
 
 }  // namespace weir::statement

@@ -152,14 +152,16 @@ def test_stored_sql_of_a_later_stream_keeps_its_rules_and_refused_sql_is_listed(
         with Keyed(data, **HOLD) as held:
             put(held, "queries/mean", {"sql": MEAN})
             put(held, "queries/chain", {"sql": "SELECT k, n FROM s GROUP BY k"})
+            put(held, "queries/one", {"sql": "SELECT (SELECT n FROM s) AS any, (SELECT max(n) FROM s) AS top"})
         with Keyed(data) as server:
             run(server, PIPELINE.split(";")[0] + ";" + EVENTS)
             assert answer_of(server.request("GET", "/v1/queries/mean/rows"))["rows"] == [["a", 3]]
             wait_for(lambda: not server.sql(UNSETTLED), "the review")
             refusal = json.loads(server.request("GET", "/v1/queries/chain/rows")[2])["detail"]
             listed = server.sql("SELECT name, problem, reason FROM sys.outdated_sql ORDER BY 1")
-            assert [row[:2] for row in listed] == [["chain", "refused"], ["mean", "old result"]]
-            assert listed[0][2] in refusal
+            assert [row[:2] for row in listed] == [["chain", "refused"], ["mean", "old result"],
+                                                   ["one", "may be refused"]]
+            assert listed[0][2] in refusal and listed[2][2].startswith("if (SELECT n FROM s) gives several rows")
             broken = "SELECT object FROM sys.alerts WHERE name = 'sys.broken_sql' AND state = 'firing'"
             wait_for(lambda: server.sql(broken) == [["saved query chain"]], "the built-in alert")
 

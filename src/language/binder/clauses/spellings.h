@@ -3,6 +3,7 @@
 #pragma once
 
 #include "base/result.h"
+#include "binder/aggregates.h"
 #include "binder/edits.h"
 #include "binder/rewrite.h"
 #include "syntax/tree.h"
@@ -10,8 +11,6 @@
 #include <vector>
 
 namespace weir::sql {
-
-bool is_aggregate_call(const syntax::Expr& call);  // also by another database's name, but not with OVER
 
 // Returns the next edits that remove these forms from a query, or none if it has none left. Errors: invalid_argument
 // with a position.

@@ -333,6 +333,10 @@ class Check {
             computed(operation, family_of(node.args[0]->type), sign, family_of(node.args[1]->type));
         };
         if (node.op == Op::multiply) return check(multiply, "*");
+        if (is_product(node) && node.written != nullptr && constant_of(*node.args[1]) == 0 && !typed_.is_guarded(node))
+            typed_.warn_in_change(WarningCode::misleading_syntax,
+                                  concat(typed_.near(node), ": division by zero; if NULL is meant, write NULL, or ",
+                                         "nullif(x, 0) as the divisor"));
         if (is_product(node)) return check(divide, node.op == Op::divide ? "/" : "%");
         if (node.op == Op::concat) return check(as_text, "||");
         if (is_condition(node)) return check(as_text, "a pattern match");

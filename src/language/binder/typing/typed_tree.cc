@@ -244,6 +244,10 @@ bool TypedTree::corrects(std::string_view old_result) {
     return false;
 }
 
+bool TypedTree::is_guarded(const Node& node) const {
+    return node.written != nullptr && guard_of(tree_, arguments_, *node.written) != Guard::none;
+}
+
 void TypedTree::warn_of_value(const Node& value, WarningCode code, std::string text) {
     if (!has_room(warnings_, code)) return;  // the search for a guard reads the whole tree
     const Guard guard = value.written == nullptr ? Guard::none : guard_of(tree_, arguments_, *value.written);
@@ -264,8 +268,7 @@ void TypedTree::warn_of_word(const Node& literal, bool is_equality, std::string 
             return around.span.first <= literal.token && literal.token < around.span.last &&
                    (around.is_negated || around.op == Op::not_equal || around.op == Op::logical_not);
         };
-        if (is_sent && std::ranges::any_of(tree_.exprs, negates_it) &&
-            guard_of(tree_, arguments_, *literal.written) == Guard::none)
+        if (is_sent && std::ranges::any_of(tree_.exprs, negates_it) && !is_guarded(literal))
             warn_in_change(WarningCode::not_a_number, text + ", so it excludes no row; send a number");
         return warn_of_value(literal, WarningCode::unequal_to_numbers, std::move(text));
     }

@@ -136,6 +136,7 @@ class TypedTree {
     bool is_tried(const Node& node) const {
         return node.written == nullptr && node.kind != Kind::column && tree_.tokens[node.token].is_word("TRY_CAST");
     }
+    bool is_guarded(const Node& node) const;  // a condition on constants and parameters may switch it off (guards.h)
     // Raises a doubt about a value, unless a condition on constants and parameters switches its comparison off. If only
     // SQLite can evaluate that condition, a parameter gets a mere warning.
     void warn_of_value(const Node& value, WarningCode code, std::string text);

@@ -108,6 +108,7 @@ Value Translator::expression(const Expr& expr, Scope& scope) {
     Value value = is_within_limits(expr.token, 0) ? of_kind(expr, scope) : Value();
     depth_ -= level;
     value.token = expr.bare().span.first;
+    if (!value.constant && expr.kind != Kind::parentheses) note_respelling(value.sql, expr.span);
     return is_within_limits(expr.token, value.sql.size()) ? value : Value();
 }
 

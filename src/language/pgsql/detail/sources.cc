@@ -130,6 +130,7 @@ std::string Translator::join_condition(const Table& table, Scope& scope, std::si
 Source Translator::source(const Table& table, Scope& scope) {
     const std::string name = table.alias ? *table.alias : std::string(without_schema(without_database(table.name)));
     const std::string alias = keeps_aliases() && !name.empty() ? syntax::quoted_if_needed(name) : new_alias();
+    if (!keeps_aliases() && !name.empty()) respellings_.push_back({alias, syntax::quoted_if_needed(name)});
     Source out;
     if (table.form == Table::Form::name) {
         out = named_source(table, scope, alias);

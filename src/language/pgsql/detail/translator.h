@@ -187,6 +187,7 @@ class Translator {
     // Whether the walk may go on. It counts the bytes that were printed.
     bool is_within_limits(std::size_t token, std::size_t bytes);
     void notice(std::string_view text);
+    void note_respelling(const std::string& translated, syntax::TokenSpan written);
     bool is_on(std::string_view name) const;  // of a setting
     std::vector<Column> result_columns(Selected& whole);
     const std::string* setting(std::string_view name) const;
@@ -367,6 +368,7 @@ class Translator {
     std::vector<std::string> results_in_utc_;   // names of the results of subqueries that have Value::is_column_in_utc
     std::vector<Signal> signals_;
     std::vector<std::string> notices_;
+    std::vector<Respelling> respellings_;
     bool reads_streams_ = false, counts_local_days_ = false;
     std::vector<std::string> arguments_;  // see Translation
     std::string kept_name_;               // of the relation that is printed without an alias

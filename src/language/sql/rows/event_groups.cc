@@ -431,8 +431,7 @@ std::string RowViewPlanner::repeats_of(const RowScope& scope, const Expr* call) 
 }
 
 Error RowViewPlanner::refuse_events(const Error& otherwise) const {
-    const std::string derived =
-        concat("CREATE STREAM ", quoted_if_needed(view_.name), origin_clause(view_.origin), " AS ", view_.query.sql);
+    const std::string derived = concat("CREATE STREAM ", quoted_if_needed(view_.name), " AS ", view_.query.sql);
     const Result<Statement> parsed = parse(derived);
     const auto is_stream = [this](const std::string& name) {
         const record::StreamPtr source = find_(name);

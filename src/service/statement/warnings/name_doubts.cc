@@ -78,10 +78,13 @@ class NameChecker {
         const std::string name = visible_->declared_name(std::string(written));
         const auto [known, is_new] = shapes_.try_emplace(name);
         sql::TableShape& shape = known->second;
-        if (const record::StreamPtr relation = is_new ? visible_->source(name) : nullptr)
+        if (const record::StreamPtr relation = is_new ? visible_->source(name) : nullptr) {
             shape = sql::source_shape(*relation);
-        else if (is_new && shapes_.size() <= described_tables_max)
+            for (const int place : relation->primary_key)
+                shape.key.push_back(relation->schema.columns[static_cast<std::size_t>(place)].name);
+        } else if (is_new && shapes_.size() <= described_tables_max) {
             shape = described(name);
+        }
         return shape.columns.empty() ? nullptr : &shape;
     }
 

@@ -4,11 +4,13 @@
 // SELECT * of a stream is a copy instead. It reads the stored records, a range of offsets at a time, so that no single
 // query has to last long, and so that it also fits through a call to another shard.
 #include "auth/meter.h"
+#include "base/arrival_order.h"
 #include "base/ascii.h"
 #include "base/encodings.h"
 #include "base/json_cursor.h"
 #include "base/reason.h"
 #include "base/text.h"
+#include "binder/aggregates.h"
 #include "binder/reads.h"
 #include "binder/rewrite.h"
 #include "binder/tokens.h"
@@ -158,6 +160,19 @@ Status check_upsert_keys(const Context& context, const record::StreamPtr& table,
 // Whether it is the INSERT with which an undo appends the events that came after a DROP.
 bool is_of_undo(const sql::Insert& insert) {
     return insert.source == insert.name + replica::set_aside_suffix;
+}
+
+// Returns the first table of a query that only filters, joins and maps its rows, or else null.
+const syntax::Table* unordered_source(const syntax::Query& query) {
+    const syntax::Select& select = *query.selects[0];
+    const auto aggregates = [](const syntax::Expr* part) { return contains(*part, sql::is_aggregate_call); };
+    if (query.selects.size() > 1 || !query.order_by.empty() || query.limit != nullptr || select.from.empty() ||
+        select.is_distinct || !select.distinct_on.empty() || !select.group_by.empty() || select.groups_by_all ||
+        select.qualify != nullptr || std::ranges::any_of(syntax::parts_of(select), aggregates))
+        return nullptr;
+    const syntax::Table& first = select.from[0];
+    const bool is_common = sql::find_named(query.with, first.name, &syntax::CommonTable::name) != nullptr;
+    return first.form == syntax::Table::Form::name && first.columns.empty() && !is_common ? &first : nullptr;
 }
 
 class Inserter {
@@ -344,6 +359,25 @@ class Inserter {
         return error;
     }
 
+    // Of a table's rows with one key, the order decides which one stays. So a query that gives a stream's events in no
+    // order of its own gives them as a copy takes them (arrival_order.h).
+    std::string in_arrival_order(std::string query) const {
+        if (!stream_->is_table() || action_ == sql::ConflictAction::refuse || has_values()) return query;
+        const auto parsed = syntax::read_query(query, syntax::Grammar::weir);
+        const syntax::Table* table = parsed ? unordered_source(*parsed.value().root) : nullptr;
+        const std::string name = table != nullptr ? present_->declared_name(table->name) : "";
+        const record::StreamPtr source = present_->stream(name);
+        if (!can_copy_from(name) || (source != nullptr && source->schema.partitions == 1)) return query;
+        const std::string of = sql::quoted_name(table->qualifier()) + ".";
+        const std::string rank = concat(of, source != nullptr ? arrival_rank_column : "_partition");
+        std::string order = source != nullptr ? concat(rank, " / ", limits::partitions_max) : of + "_append_time";
+        if (const record::Column* time = event_time_of(name))
+            append_all(order, ", max(", of, sql::quoted_name(time->name), ") OVER (PARTITION BY ", rank, " ORDER BY ",
+                       of, "_offset)");
+        const std::size_t end = parsed.value().tree.end({0, parsed.value().root->order_end});
+        return query.insert(end, concat(" ORDER BY ", order, ", ", rank, ", ", of, "_offset"));
+    }
+
     Status read_own_query(const RowEvents& events, RowTaker& rows) {
         const std::vector<std::size_t> places = microseconds_cast_places(insert_.query, events.columns());
         std::string query;
@@ -352,7 +386,7 @@ class Inserter {
             query.append(insert_.query, copied, place - copied).append(microseconds_cast);
             copied = place;
         }
-        const Status status = read(query.append(insert_.query, copied), rows, Purpose::own_query);
+        const Status status = read(in_arrival_order(query.append(insert_.query, copied)), rows, Purpose::own_query);
         if (status) return {};
         Error error = status.error();
         for (const std::size_t place : places)
@@ -400,6 +434,7 @@ class Inserter {
             for (; next_default != insert_.defaults.end() && next_default->row == waiting; ++next_default)
                 omitted.push_back(next_default->column);
             TRY(events.check_nulls(row, omitted));
+            TRY(events.check_empty_texts(row));
             ++waiting;
             if (needs_second_run) return {};
             events.append(lines, rows.described, row, omitted);
@@ -515,8 +550,8 @@ class Inserter {
     }
 
     // Null: it has none, or it is in another shard.
-    const record::Column* event_time_of_source() const {
-        const auto* source = present_->streams.find(insert_.source);
+    const record::Column* event_time_of(const std::string& name) const {
+        const auto* source = present_->streams.find(name);
         if (source == nullptr || source->value->schema.time_column() < 0) return nullptr;
         const record::Schema& schema = source->value->schema;
         return &schema.columns[static_cast<std::size_t>(schema.event_time)];
@@ -529,7 +564,7 @@ class Inserter {
 
     // The event time that a copied event will have, or else the one that it has, as SQL over the source.
     std::string event_time() const {
-        const record::Column* old = event_time_of_source();
+        const record::Column* old = event_time_of(insert_.source);
         std::string known = old == nullptr ? "NULL" : milliseconds_of(old->name);
         if (stream_->schema.time_column() < 0) return known;
         const record::Column& own = stream_->schema.columns[static_cast<std::size_t>(stream_->schema.event_time)];
@@ -546,7 +581,7 @@ class Inserter {
         for (const query::QueryColumn& column : shown)
             if (column.type.starts_with("TIMESTAMP") && sql::same_word(column.name, own->name))
                 return milliseconds_of(column.name);
-        const record::Column* old = event_time_of_source();
+        const record::Column* old = event_time_of(insert_.source);
         return old == nullptr ? "NULL" : milliseconds_of(old->name);
     }
 

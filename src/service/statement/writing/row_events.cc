@@ -201,6 +201,19 @@ Status RowEvents::check_nulls(const std::vector<Value>& row, const std::vector<s
     return {};
 }
 
+Status RowEvents::check_empty_texts(const std::vector<Value>& row) const {
+    CHECK(row.size() == columns_.size());
+    for (std::size_t c = 0; c < row.size(); ++c) {
+        if (row[c].type != ValueType::text || !row[c].text.empty() || columns_[c]->is_untyped) continue;
+        const std::string type = sql::shown_type(sql::shape_type(*columns_[c]));
+        if (type == "TEXT" || type == "JSON" || type == "BLOB") continue;
+        return with_reason(Reason::invalid_value,
+                           make_error(Errc::invalid_argument, "column ", columns_[c]->name, " is ", type,
+                                      ", and cannot take an empty text. For no value, write NULL or nullif(x, '')"));
+    }
+    return {};
+}
+
 void RowEvents::append(std::string& lines, const std::vector<query::QueryColumn>& types, const std::vector<Value>& row,
                        const std::vector<std::size_t>& omitted) const {
     constexpr std::int64_t ms_a_day = 86'400'000;

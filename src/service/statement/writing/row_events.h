@@ -42,6 +42,8 @@ class RowEvents {
     // Refuses a NULL that its column's DEFAULT would replace, because PostgreSQL would store it or fail. `omitted`: as
     // below, and in ascending order. Errors: invalid_argument, with Reason::null_violation.
     Status check_nulls(const std::vector<store::Value>& row, const std::vector<std::size_t>& omitted = {}) const;
+    // Refuses an empty text that its column would read as NULL. Errors: invalid_argument, with Reason::invalid_value.
+    Status check_empty_texts(const std::vector<store::Value>& row) const;
     // Appends a line of NDJSON. `types` and `row` have an entry for each column. The line has no members for the
     // places in `omitted`.
     void append(std::string& lines, const std::vector<query::QueryColumn>& types, const std::vector<store::Value>& row,

@@ -384,6 +384,7 @@ class TableEditor {
         std::vector<std::size_t> omitted;
         for (const std::size_t place : kept_masked_)
             if (is_default_text(*events.columns()[place], values[place])) omitted.push_back(place);
+        TRY(events.check_empty_texts(values));
         events.append(out_.rows.lines, types, values, omitted);
         if (!assigned_keys_.empty()) old_keys_.push_back(key);
         OwnedRow& intended = intended_.emplace_back();
