@@ -91,7 +91,8 @@ constexpr Infix not_null = {"null", Binding::equality, Op::none, Kind::is_null};
 constexpr Binding pg_test = Binding::equality, pg_comparison = Binding::order, pg_pattern = Binding::bits,
                   pg_other = Binding::sum, pg_sum = Binding::product, pg_product = Binding::power,
                   pg_power = Binding::concat;
-constexpr Infix postgres_infixes[] = {{"#>", pg_other, Op::path}, {"#>>", pg_other, Op::path_value}};
+constexpr Infix postgres_infixes[] = {
+    {"#>", pg_other, Op::path}, {"#>>", pg_other, Op::path_value}, {"#-", pg_other, Op::path}};
 
 Binding binding_in_postgres(const Infix& infix) {
     if (infix.op == Op::is || infix.kind == Kind::is_null) return pg_test;

@@ -271,8 +271,18 @@ SELECT 0.1 + 0.2 = 0.3;
 -- Differs: `'26 hours'` is one day and two hours
 SELECT extract(day FROM INTERVAL '26 hours');
 
--- Differs: A half is rounded away from zero
-SELECT round(2.5::float8);
+SELECT x::float8::int, x::real::bigint, round(x::float8) + 1, x::int, round(x), (x::float8 + 1e15)::bigint FROM (VALUES
+  (2.5), (3.5), (0.5), (-0.5), (-1.5), (-2.5), (2.51), (NULL)) v (x);
+
+SELECT (array_agg(id) OVER w)::text[], (array_agg(id * 0.5::float8) OVER w)::int[], (array_agg(name) OVER
+  w)::varchar(2)[] FROM kinds WINDOW w AS (ORDER BY id) ORDER BY id;
+
+SELECT array_agg(1)::text[], array_agg(id ORDER BY id)::text, array_agg(name ORDER BY id)::text, array_agg(paid ORDER BY
+  id)::text, (array_agg(id) FILTER (WHERE false))::text, ARRAY['a b', 'Null', '', 'q"\', '{', NULL]::text,
+  '{}'::int[]::text FROM kinds;
+
+SELECT j #- '{a,b}', j #- '{a,c,-1}', j #- '{0}', j #- '{}', j #- '{x,y}', j#-'{a,b}' #- ARRAY['a', 'c', '0'] -> 'a' FROM
+  (VALUES ('{"0":1,"a":{"b":1,"c":[1,2,3]}}'::jsonb), (NULL)) v (j);
 
 -- Not supported
 SELECT * FROM kinds k JOIN LATERAL (SELECT k.id + 1 AS next) n ON true;

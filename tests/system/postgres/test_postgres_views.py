@@ -35,6 +35,9 @@ QUERIES = (
     "(date_trunc('day', at::timestamp) + interval '9 hours')::timestamptz e FROM s",
     "SELECT id, greatest(at::timestamp, at AT TIME ZONE '+02') "
     "- greatest(at::timestamp, greatest(at::timestamp, at::timestamp)) AS d FROM s",
+    "SELECT id, at::date + time '02:30' < at::date + time '03:10' a, date_trunc('hour', at::date + time '02:30') b, "
+    "make_timestamp(2024, 3, 10, 2, 30, 0) c, date_trunc('hour', timestamp '2024-03-10 02:30') d FROM s",
+    "SELECT extract(hour FROM x) h, x::text t FROM (SELECT at::date + time '02:30' x FROM s) q",
     "SELECT id, date '19970101' AS d FROM s WHERE at >= '20240309'",
     "SELECT * FROM (SELECT id, k FROM s) a (x, y) UNION ALL SELECT 0.5, 'z'", "VALUES (1, 1.5), (2, NULL)", "TABLE s")
 

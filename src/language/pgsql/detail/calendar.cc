@@ -65,13 +65,13 @@ std::string rest_of(const Value& span) {
 
 }  // namespace
 
-bool has_months(const Value& value) {
-    return value.type == Type::span || constant_interval(value).value_or(record::Interval()).months != 0;
-}
-
 bool reads_clock(const Expr& expr) {
     return expr.kind == syntax::Kind::clock || expr.is_call("now") ||
            (expr.path.size() == 1 && expr.path[0].text == "localtimestamp");
+}
+
+bool has_months(const Value& value) {
+    return value.type == Type::span || constant_interval(value).value_or(record::Interval()).months != 0;
 }
 
 bool counts_days(const Value& interval) {
@@ -327,9 +327,11 @@ std::optional<Value> Translator::calendar_call(const Expr& expr, Values& args, S
     args.resize(count);
     for (Value& arg : args)
         arg = coerce(arg, &arg == &args.back() && maker->gives != Type::date ? Type::float8 : Type::int4);
-    const Value shown = made(fill("TRY_CAST(CASE WHEN $1 IS NOT NULL THEN printf('$2', $3) END AS TIMESTAMPTZ)",
-                                  {joined(args, " + "), maker->format, joined(args)}),
-                             Type::timestamp);
+    const bool is_local = view_ && maker->gives != Type::timestamptz && maker->gives != Type::date;
+    Value shown = made(fill("TRY_CAST(CASE WHEN $1 IS NOT NULL THEN printf('$2$4', $3) END AS TIMESTAMPTZ)",
+                            {joined(args, " + "), maker->format, joined(args), is_local ? "Z" : ""}),
+                       Type::timestamp);
+    if (is_local) shown = timestamp_at("weir_local(" + shown.sql + ", 'UTC')");
     if (!zone) return convert(shown, maker->gives);
     // Here an offset counts eastwards, unlike in AT TIME ZONE.
     if (std::string text = zone->constant.value_or(""); text.starts_with('+') || text.starts_with('-'))

@@ -314,6 +314,19 @@ Value Translator::converted_array(const Value& value, Type to) {
     return with_each_element(value, to, convert(element, element_of(to)).sql);
 }
 
+Value Translator::array_as_text(const Value& array) {
+    const Value element = from_json("value", element_of(array.type));
+    const std::string text =
+        element.type == Type::boolean ? "substr(" + as_text(element).sql + ", 1, 1)" : as_text(element).sql;
+    const std::string quoted = fill(R"(coalesce(iif($1 ~* '^(null)?\z|[{},"\\\s]', )"
+                                    R"('"' || replace(replace($1, '\', '\\'), '"', '\"') || '"', $1), 'NULL'))",
+                                    {text});
+    return made(
+        fill("(CASE WHEN $1 IS NOT NULL THEN '{' || coalesce((SELECT group_concat($2, ',') FROM $3), '') || '}' END)",
+             {array.sql, quoted, each_element(array)}),
+        Type::text);
+}
+
 // Applies the length of varchar(n)[], or the digits of numeric(p, s)[], to each element.
 Value Translator::sized_array(const Value& value, const std::vector<std::string>& numbers) {
     CHECK(!numbers.empty());
@@ -429,6 +442,8 @@ std::optional<Value> Translator::own_call(const Expr& expr, Values& args, Scope&
     if (expr.text == "mod" && is_integer(args[0].type) && is_integer(args[1].type))
         return made("(" + joined(args, " % ") + ")", unify(args));
     const Type gives = result_type(*function, args, common);
+    if (expr.text == "round" && args.size() == 1 && (args[0].type == Type::float4 || args[0].type == Type::float8))
+        args[0].sql = half_to_even(args[0].sql);
     if (view_ && expr.text == "today") return made("CAST(weir_local(now(), 'UTC') AS DATE)", gives);
     if (alike.empty()) keep_zone_of_query(expr, args, gives);
     Value value = made(printed_call("", expr, args, scope), gives);
@@ -495,8 +510,11 @@ std::optional<Value> Translator::time_call(const Expr& expr, Values& args) {
         if (!is_saved_parameter && has_constant(unit) && !record::interval_of_unit(*unit.constant))
             return lack(unit.token, "22023", "unit \"" + *unit.constant + "\" is not supported");
         if (category_of(args[1].type) == 'T' && args.size() == 2) return truncated_interval(unit, args[1]);
-        if (args[1].type == Type::timestamp && args.size() == 2)
-            return made(fill("date_trunc($1, $2)", {unit.sql, args[1].sql}), Type::timestamp);
+        if (args[1].type == Type::timestamp && args.size() == 2) {
+            const bool is_local = args[1].constant && view_ && view_->has_local_times;
+            return made(fill("date_trunc($1, $2)", {unit.sql, is_local ? wall(args[1]) : args[1].sql}),
+                        Type::timestamp);
+        }
         const std::optional<Value> zone = args.size() == 3 ? std::optional(coerce(args[2], Type::text)) : std::nullopt;
         const std::string time = coerce(args[1], Type::timestamptz).sql, shown = local(time, zone);
         // Only our own function tells the two hours apart that a clock repeats.

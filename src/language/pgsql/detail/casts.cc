@@ -197,6 +197,10 @@ Type written_type(const syntax::Tree& tree, const syntax::TypeName& name) {
     return type_named(words);
 }
 
+std::string half_to_even(const std::string& number) {
+    return fill("$1 - CASE mod($1, 2) WHEN 0.5 THEN 0.5 WHEN -0.5 THEN -0.5 ELSE 0.0 END", {number});
+}
+
 Value Translator::cast(const Expr& expr, Scope& scope) {
     const Value given = expression(*expr.args[0], scope);
     const Type type = written_type(tree_, *expr.type);
@@ -207,6 +211,12 @@ Value Translator::cast(const Expr& expr, Scope& scope) {
             Type::oid);
     if (type == Type::unknown)
         return lack(expr.type->span.first, "42704", "type \"" + expr.type->word + "\" does not exist here");
+    // Without DISTINCT, array_agg() can gather the converted values.
+    if (const Expr& call = expr.args[0]->bare();
+        call.is_call("array_agg") && !call.is_distinct && is_array(given.type) && is_array(type)) {
+        Values element{cast_to(element_of(type), expression(*call.args[0], scope), expr)};
+        return listed_call(call, element, scope).value_or(Value());
+    }
     // A subquery converts the elements of a computed array, and SQLite takes no window function there.
     if (is_array(given.type) && is_array(type) && !given.elements && contains(*expr.args[0], &Expr::over) &&
         category_of(element_of(given.type)) == category_of(element_of(type)) && !is_moment(element_of(type))) {
@@ -214,6 +224,10 @@ Value Translator::cast(const Expr& expr, Scope& scope) {
             notice("a cast of a window function's array neither rounds nor shortens its elements: cast the argument");
         return made(given.sql, type);
     }
+    return cast_to(type, given, expr);
+}
+
+Value Translator::cast_to(Type type, const Value& given, const Expr& expr) {
     const bool tries = expr.cast_form == syntax::CastForm::try_cast;
     Value value = given.type == Type::span && type == Type::interval ? given
                   : tries                                            ? tried(given, type)
@@ -346,6 +360,8 @@ Value Translator::convert(Value value, Type to) {
         return text;
     }
     if (to == Type::regclass && source == 'S') return relation_oid(value, false);
+    if ((from == Type::float4 || from == Type::float8) && is_integer(to))
+        return made("((" + half_to_even(value.sql) + ")::bigint)", to);
     if (source == 'N' || source == 'S' || source == 'J' || source == 'B') {
         if (target == 'N')
             return as(is_integer(to) ? "($1::bigint)" : to == Type::numeric ? "($1::numeric)" : "CAST($1 AS REAL)");
@@ -424,8 +440,7 @@ Value Translator::as_text(const Value& value) {
     if (category_of(value.type) == 'N' && !is_integer(value.type))
         return as("regexp_replace(CAST($1 AS TEXT), '\\.0(e|$)', '\\1')");
     if (category_of(value.type) == 'T') return made("weir_span_text(" + as_span(value).sql + ")", Type::text);
-    if (is_array(value.type))
-        return lack(value.token, "0A000", "a cast of " + name_of(value.type) + " to text is not supported");
+    if (is_array(value.type)) return array_as_text(value);
     return as("CAST($1 AS TEXT)");
 }
 

@@ -107,6 +107,7 @@ Value Translator::expression(const Expr& expr, Scope& scope) {
     depth_ += level;
     Value value = is_within_limits(expr.token, 0) ? of_kind(expr, scope) : Value();
     depth_ -= level;
+    hold_as_local_time(expr, value);
     value.token = expr.bare().span.first;
     if (!value.constant && expr.kind != Kind::parentheses) note_respelling(value.sql, expr.span);
     return is_within_limits(expr.token, value.sql.size()) ? value : Value();
@@ -568,7 +569,12 @@ Value Translator::binary(const Expr& expr, Values args) {
             const Value path = coerce(right, array_of(Type::text));
             if (!path.elements && path.parameter == 0)
                 return lack(right.token, "0A000", "a computed path is not supported");
-            return member(left, path.elements.value_or(Values()), expr.op == Op::path_value, true);
+            const Values steps = path.elements.value_or(Values());
+            if (!tree_.tokens[expr.token].is("#-")) return member(left, steps, expr.op == Op::path_value, true);
+            const Value whole = coerce(left, Type::jsonb);
+            return steps.empty()
+                       ? whole
+                       : made(fill("json_remove($1, $2)", {whole.sql, json_path(whole, steps, true)}), Type::jsonb);
         }
         case Op::has_member:
             return truth(coerce(left, Type::jsonb).sql + " ? " + coerce(right, Type::text).sql);
@@ -691,8 +697,7 @@ Value Translator::arithmetic(const Expr& expr, Value left, Value right) {
 }
 
 // In a path, a step that is a number means an element of an array, or a key of an object.
-Value Translator::member(const Value& document, const Values& steps, bool as_text, bool is_path) {
-    const Value whole = coerce(document, document.type == Type::json ? Type::json : Type::jsonb);
+std::string Translator::json_path(const Value& whole, const Values& steps, bool is_path) {
     std::string path = "$", computed;
     for (const Value& given : steps) {
         const Value step = coerce(given, is_integer(given.type) ? Type::int8 : Type::text);
@@ -712,11 +717,16 @@ Value Translator::member(const Value& document, const Values& steps, bool as_tex
         else if (!is_path && text.starts_with('$'))
             path = text;
         else if (text.find('"') != std::string::npos)
-            return lack(given.token, "0A000", "a key with a double quote is not supported");
+            return lack(given.token, "0A000", "a key with a double quote is not supported").sql;
         else
             path += ".\"" + text + "\"";
     }
-    path = computed.empty() ? syntax::quote_string(path) : concat("(", computed, syntax::quote_string(path), ")");
+    return computed.empty() ? syntax::quote_string(path) : concat("(", computed, syntax::quote_string(path), ")");
+}
+
+Value Translator::member(const Value& document, const Values& steps, bool as_text, bool is_path) {
+    const Value whole = coerce(document, document.type == Type::json ? Type::json : Type::jsonb);
+    const std::string path = json_path(whole, steps, is_path);
     if (!as_text) return made(concat("(", whole.sql, " -> ", path, ")"), whole.type);
     // Scans know this form, and read it from column files.
     Value out =

@@ -20,7 +20,7 @@ constexpr std::string_view only_our_keywords =
     "add alter autoincrement commit delete drop index indexed insert match nothing regexp set transaction update";
 constexpr std::string_view operator_marks = "+-*/<>=~!@#%^&|`?";
 constexpr std::string_view known_marks =
-    "( ) , . ; : :: [ ] + - * / % ^ = <> != < <= > >= || ~ !~ ~* !~* & | << >> -> ->> #> #>> ? @> <@ =>";
+    "( ) , . ; : :: [ ] + - * / % ^ = <> != < <= > >= || ~ !~ ~* !~* & | << >> -> ->> #> #>> #- ? @> <@ =>";
 constexpr std::size_t lexed_tokens_max = 8 * limits::query_tokens_max;  // a long INSERT is divided afterwards
 
 class Lexer {

@@ -140,6 +140,9 @@ std::string each_element(const Value& array);
 // By a name of pg_type, or one of SQL's. Unknown: we do not have it.
 Type type_named(std::string_view name);
 std::optional<std::int64_t> time_in_zone(std::string_view text, Type type, const std::string& session_zone);
+bool reads_clock(const Expr& expr);
+// Returns the SQL that moves a half to the even whole number beside it, which is how PostgreSQL rounds a float.
+std::string half_to_even(const std::string& number);
 Type written_type(const syntax::Tree& tree, const syntax::TypeName& name);
 
 // calendar.cc. Each takes an interval or a span.
@@ -237,6 +240,7 @@ class Translator {
     // Returns the time at which UTC shows what the reader's clock shows at this one. A local time stays as it is.
     std::string on_readers_clock(const std::string& sql) const;
     // Returns a `timestamp` as a local time. Only that can be moved by hours across a change of the reader's clock.
+    void hold_as_local_time(const Expr& expr, Value& time);
     std::string local_time_of(const Value& time) const;
     Value timestamp_at(const std::string& local_time) const;
     static std::string readers_instant(const std::string& local_time);
@@ -283,6 +287,7 @@ class Translator {
     Value regex(const Value& pattern, const Value& flags = {});
     Value pattern(const Expr& expr, Values args);
     Value arithmetic(const Expr& expr, Value left, Value right);
+    std::string json_path(const Value& whole, const Values& steps, bool is_path);  // as SQL
     Value member(const Value& document, const Values& steps, bool as_text, bool is_path);
     Value no_operator(const Expr& expr, const Value& left, const Value& right);
 
@@ -311,7 +316,8 @@ class Translator {
 
     // casts.cc
     Value cast(const Expr& expr, Scope& scope);
-    Value convert(Value value, Type to);  // as CAST does
+    Value cast_to(Type type, const Value& given, const Expr& expr);  // with the form and the numbers of that cast
+    Value convert(Value value, Type to);                             // as CAST does
     Value tried(const Value& value, Type to);
     Value coerce(Value value, Type to);  // only as PostgreSQL does without being asked
     Type unify(Values& values);          // coerces all to their common type
@@ -320,6 +326,7 @@ class Translator {
         return time_in_zone(text, type, session_.time_zone);
     }
     Value as_text(const Value& value);
+    Value array_as_text(const Value& array);
     Value time_of_text(const std::string& sql, Type to);
     // What the clock of a zone shows at a time, and back. Without a zone, the session's.
     std::string local(const std::string& sql, const std::optional<Value>& zone = {}) const {
@@ -375,7 +382,8 @@ class Translator {
     std::vector<const Relation*> read_;
     std::optional<StoredQuery> stored_;  // only in run_stored()
     struct View {
-        bool has_local_times = false;  // it uses AT TIME ZONE, or reads or gives a `timestamp` column
+        bool has_local_times = false;  // it uses AT TIME ZONE, or reads, computes or gives a `timestamp`
+        bool computes_local_times = false;
     };
     std::optional<View> view_;  // the stored query follows the zone of each reader
     std::size_t aliases_ = 0, depth_ = 0, printed_bytes_ = 0;

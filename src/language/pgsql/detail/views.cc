@@ -3,9 +3,9 @@
 // A flow or an alert has the zone of the session that defines it, and is translated as a query of that session is.
 //
 // The SQL of a plain view or a saved query has no zone, because the binder applies that of each reader. So a
-// `timestamp` is one of two things there. After AT TIME ZONE it is a local time, which the binder leaves alone. Any
-// other is the instant at which the reader's clock shows it. Calendar functions read both alike, and on_readers_clock()
-// serves the others.
+// `timestamp` is one of two things there. A column or a computed one is a local time, which the binder leaves alone. A
+// constant, or one from now(), is the instant at which the reader's clock shows it. Calendar functions read both alike,
+// and on_readers_clock() serves the others.
 #include "base/ascii.h"
 #include "base/check.h"
 #include "pgsql/detail/translator.h"
@@ -92,6 +92,7 @@ Translation Translator::run_stored(const syntax::Query& root, const StoredQuery&
     }
     refuse_spoiled_view();
     Translation out = run(root);
+    out.has_local_times = out.has_local_times || (view_ && view_->computes_local_times);
     if (!out.error) out.error = unstorable(out);
     if (out.error) return {out.error};
     if (keeps_aliases()) out.sql = without_qualifiers(out.sql, root);
@@ -169,6 +170,17 @@ void Translator::note_frozen_stars(const Selected& selected) {
 
 std::string Translator::on_readers_clock(const std::string& sql) const {
     return view_ ? shifted(sql, text_value("UTC"), false) : sql;
+}
+
+// No instant shows a time that the reader's clock skips, and two show one that it repeats. The clock itself stays an
+// instant, because a flow that copies the view must recognize it.
+void Translator::hold_as_local_time(const Expr& expr, Value& time) {
+    if (!view_ || time.type != Type::timestamp || time.constant || time.sql == "NULL" || contains(expr, reads_clock))
+        return;
+    view_->computes_local_times = true;
+    if (!view_->has_local_times || time.as_local_time.empty()) return;
+    time.sql = time.as_local_time;
+    time.is_on_readers_clock = false;
 }
 
 std::string Translator::local_time_of(const Value& time) const {
