@@ -54,8 +54,11 @@ TEST_CASE("commands of a session are read by PostgreSQL's grammar") {
 
 TEST_CASE("a table's columns get the clauses that give them PostgreSQL's meaning") {
     const auto f = [](const char* statement, const char* want) {
-        CHECK(with_column_clauses(parse_command(statement).value(), true, false) == want);
+        const ColumnClauses all{.adds_local = true, .adds_if_absent = true, .set_if_absent = true};
+        CHECK(with_column_clauses(parse_command(statement).value(), all, nullptr) == want);
     };
+    f("CREATE STREAM s (a timestamp, b timestamp, c timestamp FROM TIMESTAMP, EVENT TIME b)",
+      "CREATE STREAM s (a timestamp\nLOCAL , b timestamp, c timestamp FROM TIMESTAMP, EVENT TIME b)");
     f("CREATE TABLE t (int int PRIMARY KEY, b bigint CHECK (b::int > 0), c int2 DEFAULT 1)",
       "CREATE TABLE t (int int \nBITS 32 PRIMARY KEY, b bigint CHECK (b::int > 0), c int2 \nBITS 16 DEFAULT 1\nIF "
       "ABSENT )");
