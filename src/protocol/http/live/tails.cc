@@ -140,12 +140,10 @@ Status Tails::check_room(const LiveOpen& open, bool is_filtered) const {
 }
 
 // Says which rows are those of the tail's customers.
-Status Tails::admit_token(Tail& tail, std::shared_ptr<const catalog::CatalogSnapshot> all) {
+Status Tails::admit_token(Tail& tail, const std::shared_ptr<const catalog::CatalogSnapshot>& all) {
     const LiveOpen& open = client_of(tail).open;
     CHECK(open.grant != nullptr);
-    const auto present = catalog::within(std::move(all), open.streams);
-    Result<FollowedRows> rows =
-        FollowedRows::of(*present, tail.topic, present->declared_name(tail.name), open.streams, open.token_secret);
+    Result<FollowedRows> rows = FollowedRows::of(all, tail.topic, tail.name, open.streams, open.token_secret);
     if (!rows) return not_followable(tail.name);
     tail.customer = std::move(rows).value();
     return {};
@@ -197,8 +195,7 @@ Status Tails::begin_view(Tail& tail, const Subscribe& subscribe) {
     const sql::StreamScope& scope = client_of(tail).open.streams;
     TRY(apply::check_customer_rows(*parts_.catalog.snapshot(), scope, view->name));
     if (const catalog::HealthReport::Ptr health = parts_.catalog.health(); health->worst_of(view->name).has_no_rows)
-        return Error{Errc::conflict,
-                     message_of(health->shown_to(scope, health->worst_of(view->name)), client_of(tail).open)};
+        return Error{Errc::conflict, health->shown_to(scope, health->worst_of(view->name)).message_for(scope)};
     shard::Handle* port = &parts_.catalog.home();
     for (const auto& stream : snapshot->streams)
         if (stream.value->id == view->stream) port = &parts_.catalog.shard_of(*stream.value);
@@ -206,8 +203,8 @@ Status Tails::begin_view(Tail& tail, const Subscribe& subscribe) {
     if (!shard.rows) shard.rows = TRY(query::ViewRows::open(parts_.disk, port->data_dir()));
     query::ViewShape shape = TRY(shard.rows->shape(view->name));
     // OR REPLACE may have given the name to a view of another stream, which the snapshot does not show yet.
-    if (shape.id != view->id && (scope.is_limited() || scope.has_customers() ||
-                                 (scope.is_for_no_customer() && apply::has_any_customer_rows(*snapshot->objects))))
+    if (shape.id != view->id &&
+        (scope.is_limited() || (scope.is_for_no_customer() && apply::has_any_customer_rows(*snapshot->objects))))
         return make_error(Errc::building, "view ", view->name, " is being replaced");
     tail.name = view->name;
     tail.object = shape.id;

@@ -180,7 +180,7 @@ class Tails {
     Status open_tail(Client& client);
     Status begin(Client& client, std::uint64_t client_id, Subscribe&& subscribe);
     Status check_room(const LiveOpen& open, bool is_filtered) const;
-    Status admit_token(Tail& tail, std::shared_ptr<const catalog::CatalogSnapshot> all);
+    Status admit_token(Tail& tail, const std::shared_ptr<const catalog::CatalogSnapshot>& all);
     void end_expired_tokens();
     Status begin_stream(Tail& tail, const Subscribe& subscribe);
     Status begin_view(Tail& tail, const Subscribe& subscribe);
@@ -225,7 +225,6 @@ class Tails {
 
     // Saying
     void say_health(Tail& tail, const catalog::HealthReport& report);  // if it has changed
-    static std::string message_of(const catalog::Fault& fault, const LiveOpen& open);
     void say(Tail& tail, std::string_view event, std::string_view members);
     void send(Client& client, std::string&& payload, std::string_view before = {}, std::string_view behind = {});
     void post(Client& client, std::string&& bytes, bool last, int status = 200);

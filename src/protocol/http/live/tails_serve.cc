@@ -560,20 +560,16 @@ void Tails::say_health(Tail& tail, const catalog::HealthReport& report) {
     const Client& client = client_of(tail);
     const catalog::Fault fault = report.shown_to(client.open.streams, report.worst_of(tail.name));
     const bool is_current = fault.health == catalog::Health::current;
-    const bool has_cause = !is_current && !client.open.streams.is_limited() && !tail.customer;
+    const bool has_cause = !is_current && !client.open.streams.is_limited();
     const std::pair now(fault.health, has_cause ? std::hash<std::string>()(fault.why) : 0);
     if (std::exchange(tail.said_health, now) == now) return;
-    const std::string since = record::format_rfc3339(fault.since_ms), message = message_of(fault, client.open);
+    const std::string since = record::format_rfc3339(fault.since_ms), message = fault.message_for(client.open.streams);
     const RawJson null{"null"};
     const std::string object =
         json_object({{"health", std::string_view(enum_name(fault.health))},
                      fault.since_ms != 0 ? JsonMember("since", since) : JsonMember("since", null),
                      is_current ? JsonMember("message", null) : JsonMember("message", message)});
     say(tail, "health", client.is_socket ? ',' + object.substr(1, object.size() - 2) : object);
-}
-
-std::string Tails::message_of(const catalog::Fault& fault, const LiveOpen& open) {
-    return open.grant != nullptr ? fault.anonymous_message() : fault.message_for(open.streams);
 }
 
 // A WebSocket's message {"op":event,"id":..} with further members, or a server-sent event with them as its data.

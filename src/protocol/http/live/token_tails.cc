@@ -31,18 +31,20 @@ Result<query::CustomerFilter> filter_of_key(const record::Stream& view, const st
 
 }  // namespace
 
-Result<FollowedRows> FollowedRows::of(const catalog::CatalogSnapshot& present, Topic topic, const std::string& name,
-                                      const sql::StreamScope& scope, std::string_view secret) {
+Result<FollowedRows> FollowedRows::of(const std::shared_ptr<const catalog::CatalogSnapshot>& all, Topic topic,
+                                      std::string_view named, const sql::StreamScope& scope, std::string_view secret) {
     CHECK(scope.has_customers());
     CHECK(topic != Topic::metrics);
-    const apply::ViewPtr view = present.view(name);
-    const record::StreamPtr relation = present.source(name);
+    const auto visible = catalog::within(all, scope);
+    const std::string name = visible->declared_name(named);
+    const apply::ViewPtr view = visible->view(name);
+    const record::StreamPtr relation = visible->source(name);
     if (relation == nullptr || (topic == Topic::view && view == nullptr))
         return make_error(Errc::not_found, "there is no stream, table or materialized view ", name);
     if (topic == Topic::stream && view != nullptr)
         return make_error(Errc::forbidden, "the changes of ", name, " are closed to customers. Follow its rows");
     const std::optional<apply::CustomerAccess> access =
-        apply::CustomerAccess::find(*present.objects, view != nullptr ? view->id : relation->id);
+        apply::CustomerAccess::find(*all->objects, view != nullptr ? view->id : relation->id);
     if (!access || !access->is_open())
         return make_error(Errc::forbidden, name, " is closed to customers: ",
                           access ? access->why : "it, or what it reads, needs the clause PER CUSTOMER (column)");

@@ -11,6 +11,7 @@
 #include "query/customer_filter.h"
 #include "sql/stream_scope.h"
 
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -21,8 +22,8 @@ class FollowedRows {
   public:
     // `scope` has customers. `secret` signs the tokens.
     // Errors, which are for whoever makes the token and can name other relations: not_found, forbidden.
-    static Result<FollowedRows> of(const catalog::CatalogSnapshot& present, Topic topic, const std::string& name,
-                                   const sql::StreamScope& scope, std::string_view secret);
+    static Result<FollowedRows> of(const std::shared_ptr<const catalog::CatalogSnapshot>& all, Topic topic,
+                                   std::string_view named, const sql::StreamScope& scope, std::string_view secret);
 
     const sql::StreamScope& scope() const { return scope_; }
     bool has_same_owners(const FollowedRows& other) const { return column_ == other.column_; }

@@ -177,10 +177,9 @@ Status check_token_tail(const RouteContext& context, const Call& call, const aut
     const cluster::Shards* const shards = context.options.shards;
     if (!statement::has_name(*all, name) && shards != nullptr && shards->directory()->owner(name) != nullptr) return {};
     const sql::StreamScope scope = TRY(scope_for(call.caller.streams, grant.customers));
-    const auto present = catalog::within(all, scope);
-    const std::string declared = present->declared_name(name);
-    const Topic topic = present->view(declared) != nullptr ? Topic::view : Topic::stream;
-    TRY(FollowedRows::of(*present, topic, declared, scope, ""));
+    const std::string declared = all->declared_name(name);
+    const Topic topic = all->view(declared) != nullptr ? Topic::view : Topic::stream;
+    TRY(FollowedRows::of(all, topic, name, scope, ""));
     context.statements.auth.activity().note_read(call.caller, "make_token", declared);
     return {};
 }
