@@ -129,7 +129,7 @@ def test_row_ranges_refusals_say_where_why_and_what_works():
                 (count.format("TUMBLE(a, at, 1h)") + " EMIT FINAL", "a, at", "EMIT FINAL"),
                 (over.format("sum(n)", "at", "INTERVAL '1 month'"), "INTERVAL", "fixed length"),
                 (over.format("sum(n)", "d", "7") + " SEMANTICS 11", "7", "INTERVAL '7 days'"),
-                (over.format("sum(n)", "t", "1"), "t RANGE", "a number or a time"),
+                (over.format("sum(n)", "t", "1") + " SEMANTICS 11", "t RANGE", "a number or a time"),
                 (over.format("sum(n)", "n, id", "1"), "sum", "exactly one"),
                 (over.format("median(n)", "n", "1"), "median", "whole partition")]:
             detail, rest = refusal(server, "CREATE MATERIALIZED VIEW v AS " + select)
