@@ -44,6 +44,9 @@ DELETE FROM usage WHERE id = 'b' REBUILD;
 --> error: REBUILD KEEP RESULTS OF hours
 DELETE FROM usage WHERE id = 'c' REBUILD;
 DELETE FROM usage WHERE id = 'b' REBUILD KEEP RESULTS OF hours;
+SELECT units FROM months;
+--> error: counts them twice
+ALTER MATERIALIZED VIEW hours ACCEPT DELETED EVENTS;
 SELECT (SELECT count(*) FROM billable) AS events, (SELECT units FROM months) AS month,
     (SELECT units FROM last_use) AS last;
 --> events | month | last
@@ -99,6 +102,7 @@ DELETE FROM sales WHERE id = 3 REBUILD;
 --> error: KEEP RESULTS OF revenue
 UPDATE prices SET price = 11;
 DELETE FROM sales WHERE id = 3 REBUILD KEEP RESULTS OF revenue;
+ALTER MATERIALIZED VIEW revenue ACCEPT DELETED EVENTS;
 SELECT (SELECT total FROM revenue) AS revenue, (SELECT total FROM worth) AS worth,
     (SELECT sum(price) FROM priced) AS priced;
 --> revenue | worth | priced

@@ -40,7 +40,7 @@ def bill_with_a_removed_window(server: Server) -> None:
 def test_a_group_goes_on_after_the_rebuilt_events() -> None:
     with KafkaServer() as server:
         run(server, SOURCE, COPY.format(1), TOTAL, "INSERT INTO s VALUES (1), (2)")
-        wire = Wire(server.kafka())
+        wire = Wire(server.kafka)
         assert wire.commit("readers", "d", 1) == 0
         assert "consumer group readers" in refusal(server, COPY.format(10) + " REBUILD")
         rebuild = COPY.format(10) + " REBUILD CONSUMERS FROM NOW"
@@ -51,7 +51,7 @@ def test_a_group_goes_on_after_the_rebuilt_events() -> None:
             assert server.sql("SELECT _offset, n FROM d ORDER BY 1") == [[3, 10], [4, 20], [5, 30]]
             assert server.sql("SELECT n FROM total") == [[60]]
             assert server.sql("SELECT committed, lag, missed FROM sys.group_offsets") == [[5, 1, 0]]
-            assert Wire(server.kafka()).fetch("d", 2)[0] == OUT_OF_RANGE
+            assert Wire(server.kafka).fetch("d", 2)[0] == OUT_OF_RANGE
             server.kill()
             server.start()
         check_doctor(server)
@@ -109,10 +109,10 @@ def test_a_spared_view_and_its_rollup_are_incomplete_until_they_are_rebuilt() ->
         bill_with_a_removed_window(server)
         server.sql("DELETE FROM u WHERE id = 'a' REBUILD KEEP RESULTS OF h")
         use(server, "a", 10, "10-01")
-        assert server.sql("SELECT name, health FROM sys.views ORDER BY 1") == [["h", "incomplete"], ["m", "incomplete"]]
+        assert server.sql("SELECT name FROM sys.health WHERE health = 'incomplete' ORDER BY 1") == [["h"], ["m"]]
         server.sql("ALTER MATERIALIZED VIEW h REBUILD")
         assert months(server) == [10, 1]
-        assert server.sql("SELECT DISTINCT health FROM sys.views") == [["current"]]
+        assert server.sql("SELECT DISTINCT health FROM sys.health") == [["current"]]
 
 
 def test_a_replacement_loses_no_result_that_a_delete_has_kept() -> None:

@@ -27,6 +27,7 @@ def test_rebuild_on_the_postgresql_port_leaves_no_bytes() -> None:
             assert server.sql(SUMS) == [[40, 40, 40]]
             assert files_with(server) == []
             session.execute("DELETE FROM orders WHERE n = %s REBUILD KEEP RESULTS OF everything, totals", [1])
+            session.execute("ALTER MATERIALIZED VIEW everything ACCEPT DELETED EVENTS")
             assert server.sql(SUMS) == [[39, 39, 40]]
             session.execute("DELETE FROM orders WHERE true KEEP RESULTS")
             assert server.sql(SUMS) == [[None, 39, 40]]

@@ -673,8 +673,12 @@ class Deletion {
                 break;
             case RebuildPlan::Fate::kept:
                 note_counts_twice(flow);
-                note = obstacle == obstacles_.end() ? "not reached: KEEP RESULTS OF" + repeat_note(flow)
-                                                    : "not reached: it cannot be rebuilt, because " + obstacle->why;
+                note = obstacle == obstacles_.end()
+                           ? concat("not reached: KEEP RESULTS OF", repeat_note(flow),
+                                    counts_resent_events(*all_, flow)
+                                        ? ", or ACCEPT DELETED EVENTS. Until then it is incomplete"
+                                        : "")
+                           : "not reached: it cannot be rebuilt, because " + obstacle->why;
                 break;
             case RebuildPlan::Fate::unchanged:
                 break;
@@ -727,7 +731,8 @@ class Deletion {
             if (causes.size() < refusal_flows_max)
                 causes.push_back(concat(name_of_flow(one.flow), " cannot be computed again, because ", one.why));
         return make_error(Errc::invalid_argument, join_with(causes, "; "),
-                          ". Nothing was deleted. To keep those results and correct the other flows, run\n  ",
+                          ". Nothing was deleted. To correct the other flows, and leave such a view incomplete until "
+                          "you rebuild it or accept its results, run\n  ",
                           with_clause(clause));
     }
 
@@ -769,7 +774,10 @@ class Deletion {
         return make_error(
             Errc::invalid_argument, "flows have read these events of ", target.name, " (", flow_list(readers),
             "), so the DELETE must say what becomes of their results. Nothing was deleted. Run one of these:",
-            rebuild.empty() ? "" : concat("\n  ", with_clause(rebuild), "  -- to correct them, and free the ids"),
+            rebuild.empty() ? ""
+                            : concat("\n  ", with_clause(rebuild),
+                                     rebuild == "REBUILD" ? "  -- to correct them, and free the ids"
+                                                          : "  -- to correct the others, and free the ids"),
             "\n  ", with_clause("CASCADE"), "  -- to erase a person's events and groups, and keep other totals\n  ",
             with_clause("KEEP RESULTS"), "  -- to leave the flows as they are");
     }

@@ -998,7 +998,8 @@ class SinkRun {
         batch.after.passed = rows_.passed.empty() ? position_.passed + std::ssize(batch.rows) : rows_.passed[end - 1];
         batch.after.cursor = reader_->cursor_after(end - 1);
         // An id must not change if events are removed before a retry. So a range ends where it was logged to end.
-        if (end == rows_.rows.size() && rows_.end.passed > batch.after.passed) {
+        // That cursor is also past the last row's entry, which a REBUILD may give other events.
+        if (end == rows_.rows.size() && rows_.end.passed + (rows_.passed.empty() ? 0 : 1) > batch.after.passed) {
             batch.after.cursor = rows_.end.cursor;
             batch.after.passed = rows_.end.passed;
         }

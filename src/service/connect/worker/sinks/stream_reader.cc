@@ -244,7 +244,7 @@ class StreamReader final : public RowReader {
             const query::LogSnapshot log = TRY(snapshot());  // first, because it knows why a stream is gone
             if (!plan) return plan.error();
             const bool is_rebuilt = passed_ < log.journal.restart_offsets && !plan.value().page.skipped.any();
-            if (is_rebuilt) TRY(check_between_entries());
+            if (is_rebuilt) TRY(move_between_entries(log));
             if (is_rebuilt || (passed_ == 0 && plan.value().page.skipped.events == 0 && TRY(begins_above_zero(log)))) {
                 passed_ = TRY(count_before(next_.cursor));
                 continue;
@@ -343,7 +343,10 @@ class StreamReader final : public RowReader {
     }
 
     // After a REBUILD, each entry has its new events, so a cursor between two entries still has its meaning.
-    Status check_between_entries() const {
+    Status move_between_entries(const query::LogSnapshot& log) {
+        // Each partition has skipped one offset, so this sink had all the old events.
+        if (next_.cursor.ordinal > 0 && passed_ == log.journal.restart_offsets - std::ssize(log.bounds))
+            next_.cursor = {next_.cursor.shard, LogIndex(next_.cursor.index.value + 1), 0, next_.cursor.log};
         if (next_.cursor.ordinal == 0 && stop_ <= passed_) return {};
         return with_reason(Reason::position_lost,
                            make_error(Errc::unsupported,
