@@ -195,7 +195,7 @@ class FakeCatalog : public catalog::Catalog {
     Result<catalog::Changed> rebuild(const sql::RebuildView&) override {
         return catalog::Changed{true, {}, LogIndex(24)};
     }
-    Result<catalog::Changed> resend(const sql::ResendUnmatched&) override {
+    Result<catalog::Changed> change_omissions(const sql::ChangeOmissions&) override {
         return catalog::Changed{true, {}, LogIndex(25)};
     }
     Result<catalog::Changed> flush(const sql::FlushView& s) override {

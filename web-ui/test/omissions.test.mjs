@@ -22,7 +22,7 @@ test("a flow's screens show its unmatched events, and an admin resends or discar
   await page.goto(`${node.url}/v/known`);
   await confirm("Discard");
   await left.waitFor({ state: "detached" });
-  assert.deepEqual(await node.sql("SELECT customer FROM known"), [[2], [2]]);
+  assert.deepEqual((await node.sql("SELECT customer FROM known")).rows, [[2], [2]]);
   noFaults(page);
   await page.context().close();
 });

@@ -232,10 +232,10 @@ class Applier::Sections {
         return answer({});
     }
 
-    Status operator()(const log::Resend& resend) {
-        View* view = find_view(resend.flow);
+    Status operator()(const log::ChangeOmissions& alter) {
+        View* view = find_view(alter.flow);
         if (view == nullptr) return answer(Error{Errc::not_found, "the flow was dropped or replaced"});
-        return answer_or_stop(self_.flows_->resend(*view, resend));
+        return answer_or_stop(self_.flows_->change_omissions(*view, alter.change));
     }
 
     Status operator()(const log::StopFlow& stop) {

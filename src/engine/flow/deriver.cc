@@ -86,7 +86,7 @@ class Projection {
                 const record::Record& origin = origins[passed_origins_[from]];
                 if (!is_too_much_) add_event(batch, i, some[i], origin, partition);
                 if (from + 1 < passed_.size() && passed_origins_[from + 1] == passed_origins_[from]) continue;
-                count += TRY(reject_before(passed_origins_[from], origins, log));
+                count += TRY(reject_before(passed_origins_[from], origins, partition, log));
                 // Its dead letter follows with the next call.
                 const bool is_rejected = rejected_.contains(passed_origins_[from]);
                 if (is_rejected) forget_origin();
@@ -94,7 +94,16 @@ class Projection {
                 count += is_rejected ? 0 : 1;
             }
         }
-        return count + TRY(reject_before(UINT32_MAX, origins, log));
+        return count + TRY(reject_before(UINT32_MAX, origins, partition, log));
+    }
+
+    // Makes a dead letter. The flow's readers lack this event, so it is an omission too.
+    Status reject(const record::Record& origin, PartitionNo partition, DerivedLog& log, std::string_view message,
+                  std::string_view reason = record::reject_name(record::Reject::too_large),
+                  std::string_view column = {}) const {
+        if (plan_.rejects_failures)
+            record::count_omission({record::Omission::dead_letter, source_, partition, origin.offset});
+        return log.add_dead_letter(origin, message, reason, column);
     }
 
     ObjectId source() const { return source_; }
@@ -117,7 +126,8 @@ class Projection {
     };
 
     // Dead letters have the order of their origins, however a batch is cut. Returns how many it has written.
-    Result<std::size_t> reject_before(std::uint32_t end, std::span<const record::Record> origins, DerivedLog& log) {
+    Result<std::size_t> reject_before(std::uint32_t end, std::span<const record::Record> origins, PartitionNo partition,
+                                      DerivedLog& log) {
         std::size_t count = 0;
         for (; !rejected_.empty() && rejected_.begin()->first < end; rejected_.erase(rejected_.begin()), ++count) {
             const auto [why, column] = rejected_.begin()->second;
@@ -126,7 +136,7 @@ class Projection {
                        record::omission_text(why),
                        why == record::Omission::failed ? "; run the SELECT as a query to see its error"
                                                        : "; TRY_CAST gives NULL for it");
-            TRY(log.add_dead_letter(origins[rejected_.begin()->first], message, "failed_expression", column));
+            TRY(reject(origins[rejected_.begin()->first], partition, log, message, "failed_expression", column));
         }
         return count;
     }
@@ -176,20 +186,20 @@ class Projection {
     }
 
     // One time far in the future would close all windows of the views that read this stream.
-    Status check_times(const record::Record& origin, DerivedLog& log) {
+    Status check_times(const record::Record& origin, PartitionNo partition, DerivedLog& log) {
         for (const std::optional<std::int64_t>& ms : times_) {
             if (ms && *ms - log.append_ms() <= plan_.future_allowed_ms) continue;
             const std::string& name = plan_.columns[static_cast<std::size_t>(plan_.time_column)].name;
             ends_.clear();
             if (!ms)
-                return log.add_dead_letter(
-                    origin,
+                return reject(
+                    origin, partition, log,
                     concat("column ", name, " is the EVENT TIME, and it is NULL; give it a value with coalesce()"),
                     record::reject_name(record::Reject::bad_event_time), name);
-            return log.add_dead_letter(origin,
-                                       concat("column ", name, " is the EVENT TIME, and ", record::format_rfc3339(*ms),
-                                              " is too far in the future; if it is right, raise MAX FUTURE"),
-                                       record::reject_name(record::Reject::future_event_time), name);
+            return reject(origin, partition, log,
+                          concat("column ", name, " is the EVENT TIME, and ", record::format_rfc3339(*ms),
+                                 " is too far in the future; if it is right, raise MAX FUTURE"),
+                          record::reject_name(record::Reject::future_event_time), name);
         }
         return {};
     }
@@ -208,15 +218,15 @@ class Projection {
     Status end_origin(const record::Record& origin, PartitionNo partition, DerivedLog& log) {
         if (const std::string column = std::exchange(overflowed_, {}); !column.empty()) {
             ends_.clear();
-            TRY(log.add_dead_letter(
-                origin, "column " + column + " would exceed the 64 bits of an INTEGER; CAST an operand to REAL"));
+            TRY(reject(origin, partition, log,
+                       "column " + column + " would exceed the 64 bits of an INTEGER; CAST an operand to REAL"));
         } else if (is_too_much_) {
             ends_.clear();
-            TRY(log.add_dead_letter(origin,
-                                    "this event would give more than 10000 events, more than 16 MiB, or an event "
-                                    "of more than 10 MB"));
+            TRY(reject(origin, partition, log,
+                       "this event would give more than 10000 events, more than 16 MiB, or an event "
+                       "of more than 10 MB"));
         } else {
-            TRY(check_times(origin, log));
+            TRY(check_times(origin, partition, log));
         }
         const bool is_untimed = may_lack_times_ && times_.empty() && origin.timestamp_ms == log.append_ms();
         record::Record timed = origin;
@@ -277,7 +287,7 @@ class RowDeriver final : public Deriver {
             const Result<std::size_t> joined = joins_->join(*events.columns, events.rows.subspan(from));
             if (!joined && joined.error().code != Errc::too_large) return joined.error();
             if (!joined) {
-                TRY(log.add_dead_letter(input.records[from++], joined.error().detail));
+                TRY(projection.reject(input.records[from++], events.partition, log, joined.error().detail));
                 ++passed;
                 continue;
             }
@@ -315,6 +325,7 @@ class JoinDeriver final : public Deriver {
     Status process(const InputRows& input, DerivedLog& log, FlowCounts& counts) override {
         const auto write_envelope = [this, &input](std::size_t i, std::string& out) { encode(input.records[i], out); };
         const auto on_over_limit = [&input, &log](std::size_t i) {
+            record::count_omission({record::Omission::dead_letter, {}, input.rows.partition, input.records[i].offset});
             return log.add_dead_letter(input.records[i],
                                        "this event has more than 10000 possible partners, or 16 MiB of them");
         };

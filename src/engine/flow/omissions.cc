@@ -12,7 +12,7 @@ namespace {
 using record::Omission;
 
 // Empty: only an alert reports it.
-std::string omission_warning(Omission why, std::string_view alter) {
+std::string omission_warning(Omission why, std::string_view alter, bool keeps_unmatched) {
     constexpr std::string_view list = ". sys.omissions lists the events";
     switch (why) {
         case Omission::not_a_number:
@@ -30,9 +30,14 @@ std::string omission_warning(Omission why, std::string_view alter) {
                           ". To count them, REBUILD the view that groups the stream. If they are still listed then, "
                           "replace that view with a longer KEEP");
         case Omission::no_partner:
-            if (alter.empty()) break;
+            if (!keeps_unmatched) break;
             return concat("it lacks events whose partner has not been found", list, ". Add the missing rows, and run ",
                           alter, " RESEND UNMATCHED EVENTS. With DISCARD in the place of RESEND, it forgets them");
+        case Omission::dead_letter:
+            return concat("it lacks events that have become its dead letters", list,
+                          ". Delete them from their stream with DELETE ... REBUILD, and send them again corrected; or "
+                          "correct its SELECT, and REBUILD it; or run ",
+                          alter, " ACCEPT OMISSIONS");
         case Omission::given_up:
             return concat(
                 "it lacks events without a partner that had expired or were too many to keep. Compute it again, or "
@@ -73,10 +78,11 @@ std::uint64_t Omissions::total(Omission why) const {
     return static_cast<std::uint64_t>(sum);
 }
 
-std::vector<std::string> Omissions::warnings(ObjectId flow, std::string_view alter) const {
+std::vector<std::string> Omissions::warnings(ObjectId flow, std::string_view alter, bool keeps_unmatched) const {
     std::vector<std::string> texts;
     for (const Key& key : keys_of(flow))
-        if (std::string text = omission_warning(key.second, alter); !text.empty()) texts.push_back(std::move(text));
+        if (std::string text = omission_warning(key.second, alter, keeps_unmatched); !text.empty())
+            texts.push_back(std::move(text));
     return texts;
 }
 

@@ -37,9 +37,9 @@ class Omissions {
     Status load(store::Database& database);           // errors, here and below: corrupt, io, disk_full
     std::uint64_t total(record::Omission why) const;  // of all flows
     bool has_any(ObjectId flow) const { return !keys_of(flow).empty(); }
-    // Returns what the readers of a flow must know (ViewDefinition::wrong_results). `alter` begins the statement that
-    // resends its events without a partner, and is empty if it does not keep them.
-    std::vector<std::string> warnings(ObjectId flow, std::string_view alter) const;
+    // Returns what the readers of a flow must know (ViewDefinition::wrong_results). `alter` is "ALTER STREAM name"
+    // or the like.
+    std::vector<std::string> warnings(ObjectId flow, std::string_view alter, bool keeps_unmatched) const;
 
     // These change tables, so a transaction is open. They return whether warnings() has changed.
     Result<bool> add(store::Database& database, ObjectId flow, const record::Omitted& found, std::int64_t append_ms);

@@ -13,7 +13,7 @@ thread_local Overflows* overflows_of_thread = nullptr;
 std::string_view omission_name(Omission why) {
     constexpr std::array<std::string_view, all_omissions.size()> names{"not_a_number",   "not_a_time", "not_a_boolean",
                                                                        "failed",         "no_partner", "closed_window",
-                                                                       "removed_window", "given_up"};
+                                                                       "removed_window", "given_up",   "dead_letter"};
     return names.at(static_cast<std::size_t>(why));
 }
 
@@ -25,7 +25,8 @@ std::string_view omission_text(Omission why) {
                                                                        "a joined table has no row with its key",
                                                                        "a limit has closed its window",
                                                                        "KEEP has removed its window",
-                                                                       "it had no partner, and could not be kept"};
+                                                                       "it had no partner, and could not be kept",
+                                                                       "it has become a dead letter"};
     return texts.at(static_cast<std::size_t>(why));
 }
 

@@ -23,12 +23,20 @@ enum class Omission : std::uint8_t {
     closed_window,   // by a limit
     removed_window,  // by the KEEP of a rollup's source
     given_up,        // it had no partner, and its flow could not keep it
+    dead_letter,     // a derived stream or table has rejected it
 };
 constexpr std::array all_omissions{Omission::not_a_number,   Omission::not_a_time, Omission::not_a_boolean,
                                    Omission::failed,         Omission::no_partner, Omission::closed_window,
-                                   Omission::removed_window, Omission::given_up};
+                                   Omission::removed_window, Omission::given_up,   Omission::dead_letter};
 std::string_view omission_name(Omission why);  // it is stored
 std::string_view omission_text(Omission why);  // "a text is not a number". Dead letters store it
+
+// What a statement does with the omissions of a flow. It is stored.
+enum class OmissionChange : std::uint8_t {
+    resend,   // tries its events without a partner again
+    discard,  // forgets those, and the number of those that it has given up
+    accept,   // forgets all its other omissions
+};
 
 struct OmittedEvent {
     Omission why = Omission::failed;

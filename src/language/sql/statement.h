@@ -55,7 +55,7 @@ struct ExplainEvents {
 
 using Statement = std::variant<CreateStream, CreateView, AlterStream, Insert, DropObject, FlushView, Show, Select,
                                CancelQuery, CreatePlainView, DeleteRows, ChangeConnector, ChangeAlert, RebuildView,
-                               AlterView, Update, ChangeSaved, RefreshView, ExplainEvents, ResendUnmatched>;
+                               AlterView, Update, ChangeSaved, RefreshView, ExplainEvents, ChangeOmissions>;
 
 // One statement, a trailing ';' allowed. Errors: invalid_argument with position and what was expected; unsupported for
 // statements that are understood and not built, named.

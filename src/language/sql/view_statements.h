@@ -5,6 +5,7 @@
 #include "base/semantics_rules.h"
 #include "binder/places.h"
 #include "record/aggregate_kind.h"
+#include "record/overflows.h"
 #include "sql/flow.h"
 #include "sql/relation_statements.h"
 
@@ -209,10 +210,10 @@ struct RefreshView {
     std::string name;
 };
 
-// ALTER ... name RESEND UNMATCHED EVENTS, or DISCARD, of any flow.
-struct ResendUnmatched {
+// ALTER of any flow with RESEND UNMATCHED EVENTS, DISCARD UNMATCHED EVENTS or ACCEPT OMISSIONS.
+struct ChangeOmissions {
     std::string name;
-    bool discards = false;
+    record::OmissionChange change = record::OmissionChange::resend;
 };
 
 struct FlushView {

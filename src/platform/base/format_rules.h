@@ -52,8 +52,8 @@ constexpr Format chain_rebuilds = Format::v11;
 constexpr Format stops_for_disk = Format::v11;  // the entry StopFlow
 constexpr Format long_patterns = Format::v11;   // all flows have the limits of queries on patterns and on lpad()
 
-// Format 11: joins.
-constexpr Format resent_unmatched_events = Format::v11;  // the entry Resend
+// Format 11: omissions.
+constexpr Format changed_omissions = Format::v11;  // the entry ChangeOmissions
 
 // Format 11: masks.
 constexpr Format masked_names = Format::v11;  // the name of a masked stream stays reserved after its DROP or RENAME

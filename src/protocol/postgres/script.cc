@@ -171,7 +171,7 @@ class NameCheck {
     Checked<> check_names(const sql::Select& select) { return compile("", select.text); }  // EXPLAIN or DESCRIBE
     Checked<> check_names(const sql::ExplainEvents& explain) { return require(explain.stream); }
     Checked<> check_names(const sql::RefreshView& view) { return require(view.name); }
-    Checked<> check_names(const sql::ResendUnmatched& resend) { return require(resend.name); }
+    Checked<> check_names(const sql::ChangeOmissions& alter) { return require(alter.name); }
     Checked<> check_names(const sql::FlushView& flush) { return require(flush.name); }
     Checked<> check_names(const sql::RebuildView& view) { return view.if_exists ? Checked<>() : require(view.name); }
     Checked<> check_names(const sql::AlterView& view) { return view.if_exists ? Checked<>() : require(view.name); }

@@ -35,7 +35,7 @@ struct CreateStream;
 struct CreateView;
 struct DropObject;
 struct FlushView;
-struct ResendUnmatched;
+struct ChangeOmissions;
 struct RebuildView;
 }  // namespace weir::sql
 
@@ -89,7 +89,7 @@ class Catalog {
     virtual Result<Changed> drop(const sql::DropObject& statement) = 0;
     // Moves the view's watermarks to the highest event time it has seen, minus DELAY. Errors: also building.
     virtual Result<Changed> flush(const sql::FlushView& statement) = 0;
-    virtual Result<Changed> resend(const sql::ResendUnmatched& statement) = 0;
+    virtual Result<Changed> change_omissions(const sql::ChangeOmissions& statement) = 0;
     // Stores a catalog object, or replaces the one of that name. The snapshot has them all.
     // Errors: as apply::check_object(); timed_out, shutting_down.
     virtual Result<Changed> put_object(const apply::CatalogKind& kind, std::string_view name,

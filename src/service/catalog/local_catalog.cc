@@ -1210,13 +1210,13 @@ Result<Changed> LocalCatalog::flush(const sql::FlushView& statement) {
                       snapshot()->stream(statement.name) ? "; it is a stream, and FLUSH needs the name of a view" : "");
 }
 
-Result<Changed> LocalCatalog::resend(const sql::ResendUnmatched& statement) {
+Result<Changed> LocalCatalog::change_omissions(const sql::ChangeOmissions& statement) {
     TRY(may_change());
-    TRY(require_format(snapshot()->format, since::resent_unmatched_events, "UNMATCHED EVENTS"));
+    TRY(require_format(snapshot()->format, since::changed_omissions, "a change of omissions"));
     if (const auto flow = snapshot()->flow(statement.name))
-        return change(log::Resend{flow->id, statement.discards}, flow->id);
+        return change(log::ChangeOmissions{flow->id, statement.change}, flow->id);
     return make_error(Errc::not_found, "there is no flow named ", statement.name,
-                      snapshot()->stream(statement.name) ? "; it is a stream, so name the flow that joins it" : "");
+                      snapshot()->stream(statement.name) ? "; it is a stream, so name a flow that reads it" : "");
 }
 
 Result<Changed> LocalCatalog::put_object(const apply::CatalogKind& kind, std::string_view name,

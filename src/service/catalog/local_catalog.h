@@ -67,7 +67,7 @@ class LocalCatalog final : public Catalog {
     Result<Changed> rebuild(const sql::RebuildView& statement) override;
     Result<Changed> drop(const sql::DropObject& statement) override;
     Result<Changed> flush(const sql::FlushView& statement) override;
-    Result<Changed> resend(const sql::ResendUnmatched& statement) override;
+    Result<Changed> change_omissions(const sql::ChangeOmissions& statement) override;
     Result<Changed> put_object(const apply::CatalogKind& kind, std::string_view name, apply::ObjectBody body) override;
     Result<Changed> drop_object(const apply::CatalogKind& kind, std::string_view name) override;
     Result<Changed> undo(const std::string& step, const std::string& key) override;

@@ -59,6 +59,13 @@ void note_outcome(const replica::IngestOutcome& outcome, Letter& letter) {
 
 Result<LogIndex> resend(const Parts& parts, const record::StreamPtr& stream, std::vector<Letter>& letters,
                         bool is_dry_run) {
+    if (stream->is_derived) {
+        return make_error(
+            Errc::conflict, stream->name,
+            " is defined by a SELECT, so its dead letters cannot be sent to it. "
+            "Correct the SELECT with CREATE OR REPLACE ... REBUILD. Or delete those events from the stream that it "
+            "reads with DELETE ... REBUILD, and send them there again; sys.omissions lists them");
+    }
     shard::Handle& shard = parts.catalog.shard_of(*stream);
     Decoder decoder(Options{}, parts, SIZE_MAX);
     std::vector<std::pair<Letter*, std::future<replica::IngestOutcome>>> sent;

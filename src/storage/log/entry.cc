@@ -60,7 +60,7 @@ constexpr std::array section_types{stored_as<BatchSection>(batch_type),
                                    stored_as<RenameView>(37),
                                    stored_as<Refresh>(38),
                                    stored_as<StopFlow>(45),
-                                   stored_as<Resend>(48),
+                                   stored_as<ChangeOmissions>(48),
                                    stored_as<GroupGeneration>(50),
                                    stored_as<GroupCommit>(51),
                                    stored_as<GroupDrop>(52),
@@ -260,7 +260,10 @@ struct SectionFields {
     }
     void operator()(Of<ViewLive>& s) { wire(s.view); }
     void operator()(Of<StopFlow>& s) { wire(s.flow, s.from, s.node); }
-    void operator()(Of<Resend>& s) { wire(s.flow, s.discards); }
+    void operator()(Of<ChangeOmissions>& s) {
+        wire(s.flow, s.change);
+        refuse_if(s.change > record::OmissionChange::accept, "an entry changes omissions in an unknown way");
+    }
     void operator()(Of<ObjectPut>& s) {
         if (type == save_query_type) return wire(s.name, s.body[0], s.body[1]);
         if (type == claimed_object_put_type) wire(s.claim_epoch);

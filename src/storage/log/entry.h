@@ -23,7 +23,7 @@
 //             | definition version that it was decided under, u32
 //   tick:          stream u64     its quiet partitions' watermarks move with the entry's append time
 //   flush:         view u64       its watermarks move to the highest event time seen minus DELAY
-//   resend:        flow u64 | discards u8
+//   change omissions: flow u64 | change u8
 //   view live:     view u64       a view that was being built is read from here on
 //   object put:    kind | name | member...     of the catalog (shard 0); replaces the one of that kind and name
 //   claimed object put:   claim epoch u64 | the same
@@ -65,6 +65,7 @@
 #include "log/offset_range.h"
 #include "log/transactions.h"
 #include "record/fingerprint.h"
+#include "record/overflows.h"
 
 #include <cstdint>
 #include <memory>
@@ -194,10 +195,10 @@ struct StopFlow {
     std::string node = {};  // that leader's name; empty: it is alone
 };
 
-// A flow tries its events without a partner again, or forgets them (flow/unmatched_events.h). Needs format 11.
-struct Resend {
+// Needs format 11.
+struct ChangeOmissions {
     ObjectId flow;
-    bool discards = false;
+    record::OmissionChange change = record::OmissionChange::resend;
 };
 
 // The leader's clock followed a wall clock that was far ahead. What was appended before is younger than append times
@@ -360,7 +361,7 @@ using Section = std::variant<BatchSection, CountsSection, CatalogPut, CatalogDro
                              DropView, RenameStream, Retain, Tick, Flush, ViewLive, ObjectPut, ObjectDrop, Leap,
                              Relayed, Produced, NewProducer, Trim, Remove, Compact, RaiseFormat, GroupGeneration,
                              GroupEpoch, GroupCommit, GroupDrop, Transaction, StagingStep, ActivityRows, Erase, Mark,
-                             Undo, RenameView, Refresh, Retract, StopFlow, Resend>;
+                             Undo, RenameView, Refresh, Retract, StopFlow, ChangeOmissions>;
 
 struct Entry {
     std::int64_t append_time_ms = 0;

@@ -128,6 +128,13 @@ def test_a_derived_stream_rejects_an_event_whose_expression_fails() -> None:
         assert rejected(server.sql, "latest") == listed(server, "stored", "not_a_number") == bad
         assert len(rows(server, "stored")) == len(sales) and NOT_A_NUMBER in warnings_of(server, "SELECT * FROM stored")
         assert server.sql("SELECT DISTINCT column_name FROM amounts_dead_letters") == [["n"]]
+        create(server, "total", "SELECT sum(n) AS n FROM amounts")
+        assert listed(server, "amounts", "dead_letter") == listed(server, "amounts_built", "dead_letter") == bad
+        assert "amounts may have wrong values: it lacks events" in warnings_of(server, "SELECT * FROM total")
+        assert "DELETE ... REBUILD" in server.cli("dead-letters", "resend", "amounts").stderr
+        assert server.metric('weir_omissions{reason="not_a_number"}') == len(bad)
+        server.sql("ALTER STREAM amounts ACCEPT OMISSIONS")
+        assert warnings_of(server, "SELECT * FROM total") == "" and listed(server, "amounts", "dead_letter") == []
         server.stop()
         doctor = server.cli("doctor", "--data", server.data + "/d")
         assert doctor.returncode == 0, doctor.stdout

@@ -1,4 +1,4 @@
-// What a flow has left out, as sys.omissions says it, and the statements that resend or discard its unmatched events.
+// What a flow has left out, as sys.omissions says it, and the statements that deal with it.
 import * as f from "../base/format.ts";
 import { Link, sqlPath } from "../base/router.tsx";
 import { ident, quote, rows, useResource } from "../server/api.ts";
@@ -9,6 +9,7 @@ import { Says } from "./values.tsx";
 const causes: Record<string, string> = {
   no_partner: "no row in a joined table",
   given_up: "no row in a joined table, and no longer kept",
+  dead_letter: "an error that made a dead letter",
   not_a_number: "a text that is not a number",
   not_a_time: "a text that is not a time",
   not_a_boolean: "a text that is not true or false",
@@ -17,9 +18,13 @@ const causes: Record<string, string> = {
   removed_window: "a window that KEEP had removed",
 };
 
-const effects = {
-  Resend: "This joins the kept events with the present rows. Those that still have no partner stay, and no event counts twice.",
-  Discard: "This forgets the events without a partner. The results then lack them without a warning.",
+const changes = {
+  Resend: [
+    "unmatched events",
+    "This joins the kept events with the present rows. Those that still have no partner stay, and no event counts twice.",
+  ],
+  Discard: ["unmatched events", "This forgets the events without a partner. The results then lack them without a warning."],
+  Accept: ["omissions", "This clears the list, except for events without a partner. The results stay as they are, without a warning."],
 };
 
 // Shows nothing while the flow has left nothing out.
@@ -34,20 +39,20 @@ export function Omissions({ name, kind }: { name: string; kind: string }) {
   );
   const counts = found.data.value ?? [];
   if (counts.length === 0) return null;
-  const has = (reason: string) => counts.some((one) => one.reason === reason);
-  const action = (verb: keyof typeof effects) => (
-    <Opener label={verb} name={`${verb} unmatched events`}>
+  const unmatched = counts.filter((one) => ["no_partner", "given_up"].includes(one.reason));
+  const action = (verb: keyof typeof changes) => (
+    <Opener label={verb} name={`${verb} ${changes[verb][0]}`}>
       {(close) => (
         <SqlDialog
-          title={`${verb} the unmatched events of ${name}`}
+          title={`${verb} the ${changes[verb][0]} of ${name}`}
           verb={verb}
           write={() => [
-            `ALTER ${kind === "view" ? "MATERIALIZED VIEW" : kind.toUpperCase()} ${ident(name)} ${verb.toUpperCase()} UNMATCHED EVENTS`,
+            `ALTER ${kind === "view" ? "MATERIALIZED VIEW" : kind.toUpperCase()} ${ident(name)} ${`${verb} ${changes[verb][0]}`.toUpperCase()}`,
           ]}
           done={found.reload}
           close={close}
         >
-          <p class="dim">{effects[verb]}</p>
+          <p class="dim">{changes[verb][1]}</p>
         </SqlDialog>
       )}
     </Opener>
@@ -56,7 +61,12 @@ export function Omissions({ name, kind }: { name: string; kind: string }) {
     <Says tone="warn" head="Some events or values are left out.">
       {counts.map((one) => `${f.full(one.n)} with ${causes[one.reason] ?? one.reason}. `)}
       <Link to={sqlPath(`SELECT * FROM sys.omissions WHERE view = ${quote(name)}`)}>List them</Link>{" "}
-      {may("admin") && has("no_partner") && action("Resend")} {may("admin") && (has("no_partner") || has("given_up")) && action("Discard")}
+      {may("admin") && (
+        <>
+          {unmatched.some((one) => one.reason === "no_partner") && action("Resend")} {unmatched.length > 0 && action("Discard")}{" "}
+          {unmatched.length < counts.length && action("Accept")}
+        </>
+      )}
     </Says>
   );
 }

@@ -175,8 +175,9 @@ struct SectionWords {
         return concat("request ", s.number, " relayed by another node, run ", s.start);
     }
     std::string operator()(const log::RaiseFormat& s) const { return "raise to " + format_text(s.to); }
-    std::string operator()(const log::Resend& s) const {
-        return concat(s.discards ? "discard" : "resend", " unmatched events of ", s.flow.file_text());
+    std::string operator()(const log::ChangeOmissions& s) const {
+        constexpr std::array words{"resend unmatched events", "discard unmatched events", "accept omissions"};
+        return concat(words.at(static_cast<std::size_t>(s.change)), " of ", s.flow.file_text());
     }
     std::string operator()(const log::StopFlow& s) const { return "stop flow " + s.flow.file_text(); }
     std::string operator()(const log::ViewLive& s) const { return "view live " + s.view.file_text(); }

@@ -579,7 +579,7 @@ void Applier::tell_view(const View& view) {
     const std::string alter =
         concat("ALTER ", named.kind == FlowKind::view ? "MATERIALIZED VIEW" : upper_ascii(flow_kind_name(named.kind)),
                " ", sql::quoted_if_needed(named.name));
-    for (std::string& why : flows_->omissions.warnings(named.id, named.unmatched ? alter : ""))
+    for (std::string& why : flows_->omissions.warnings(named.id, alter, named.unmatched != nullptr))
         told.wrong_results.push_back(std::move(why));
     if (const auto run = named.type == FlowType::refreshed_view ? RefreshState::of(objects_.all(), named.id).inherited
                                                                 : log::Refresh::Fault();

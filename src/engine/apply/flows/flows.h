@@ -229,12 +229,12 @@ class Applier::Flows {
     Status write_omissions(View& view);  // in a row commit
     Status forget_omitted_events(const log::Remove& removed);
     Status inherit_omissions(View& old, View& next);
+    Status change_omissions(View& view, record::OmissionChange change);  // errors are answers, except those of the disk
 
-    // ---- unmatched.cc. Errors of resend() are answers, except corrupt, io and disk_full.
+    // ---- unmatched.cc. Errors end the process.
 
     Status open_unmatched(View& view);
     Status erase_unmatched(View& view);  // it must be opened again before it runs
-    Status resend(View& view, const log::Resend& resend);
     Status note_new_partners(View& view, Entry& entry);
     Status retry_unmatched(View& view, Entry& entry, const OnRows& feed);
 

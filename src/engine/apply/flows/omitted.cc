@@ -43,4 +43,28 @@ Status Applier::Flows::inherit_omissions(View& old, View& next) {
     return {};
 }
 
+Status Applier::Flows::change_omissions(View& view, record::OmissionChange change) {
+    if (view.build)
+        return make_error(Errc::building, view.name, " is being built: send the statement again when it is live");
+    if (change == record::OmissionChange::accept) {
+        if (!self_.writes_rows()) return {};
+        TRY(self_.database_->begin());
+        TRY(write_omissions(view));
+        if (TRY(omissions.expire(self_.database_->connection(), view.id, INT64_MAX))) self_.tell_view(view);
+        return {};
+    }
+    if (!view.unmatched && view.joins) {
+        return make_error(Errc::conflict, view.name, " has SEMANTICS ", view.semantics,
+                          ", so it only lists its events without a partner. To count them, create it again. To clear "
+                          "the list, write ACCEPT OMISSIONS");
+    }
+    if (!view.unmatched) return {};
+    view.changed = view.touched = true;
+    if (change == record::OmissionChange::discard) return view.unmatched->clear();
+    if (view.state.is_stopped()) return make_error(Errc::conflict, view.name, " has ", view.state.text());
+    view.unmatched->make_all_due();
+    make_due(view);
+    return {};
+}
+
 }  // namespace weir::apply

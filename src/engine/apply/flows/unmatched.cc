@@ -81,23 +81,6 @@ Status Applier::Flows::erase_unmatched(View& view) {
     return stream::erase_state(self_.drafts_, timeline_options(view, unmatched_letter).prefix);
 }
 
-Status Applier::Flows::resend(View& view, const log::Resend& resend) {
-    if (view.build)
-        return make_error(Errc::building, view.name, " is being built: send the statement again when it is live");
-    if (view.state.is_stopped() && !resend.discards)
-        return make_error(Errc::conflict, view.name, " has ", view.state.text());
-    if (!view.unmatched && view.joins) {
-        return make_error(Errc::conflict, view.name, " has SEMANTICS ", view.semantics,
-                          ", so it only lists its events without a partner. To count them, create it again");
-    }
-    if (!view.unmatched) return {};
-    view.changed = view.touched = true;
-    if (resend.discards) return view.unmatched->clear();
-    view.unmatched->make_all_due();
-    make_due(view);
-    return {};
-}
-
 // Tells the joins which keys this entry has changed in their tables. A joined view does that by itself.
 Status Applier::Flows::note_new_partners(View& view, Entry& entry) {
     if (!view.unmatched->has_waiting_events()) return {};

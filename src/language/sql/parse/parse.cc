@@ -129,18 +129,21 @@ Result<Statement> parse_drop(Cursor& cursor) {
     return Statement(std::move(drop));
 }
 
-Result<Statement> parse_resend(Cursor& cursor) {
+Result<Statement> parse_omissions(Cursor& cursor) {
     if (!cursor.accept({"STREAM"}) && !cursor.accept({"TABLE"})) TRY(cursor.expect({"MATERIALIZED", "VIEW"}));
-    ResendUnmatched resend{TRY(cursor.name("a flow"))};
-    resend.discards = cursor.sees({"DISCARD"});
+    ChangeOmissions alter{TRY(cursor.name("a flow")), record::OmissionChange::accept};
+    if (cursor.accept({"ACCEPT", "OMISSIONS"})) return Statement(std::move(alter));
+    alter.change = cursor.sees({"DISCARD"}) ? record::OmissionChange::discard : record::OmissionChange::resend;
     cursor.next();
     TRY(cursor.expect({"UNMATCHED", "EVENTS"}));
-    return Statement(std::move(resend));
+    return Statement(std::move(alter));
 }
 
 Result<Statement> parse_alter(Cursor& cursor) {
-    if (cursor.peek(cursor.sees({"MATERIALIZED"}) ? 3 : 2).is_one_of({"RESEND", "DISCARD"}))
-        return parse_resend(cursor);
+    const std::size_t verb = cursor.sees({"MATERIALIZED"}) ? 3 : 2;
+    if (cursor.peek(verb).is_one_of({"RESEND", "DISCARD"}) ||
+        (cursor.peek(verb).is_word("ACCEPT") && cursor.peek(verb + 1).is_word("OMISSIONS")))
+        return parse_omissions(cursor);
     if (cursor.sees_any({"STREAM", "TABLE"}) && cursor.peek(2).is_word("ACCEPT") && cursor.peek(3).is_word("PARTIAL")) {
         cursor.next();
         AlterView alter;

@@ -433,8 +433,9 @@ Findings check_silence(const Health& health, const State& state) {
 
 // Calls `compare(before, now)` for each stream or view, with its counts of rate_checks ago. A new one had none.
 template <class Object, class Compare>
-Findings compare_counts(const Health& health, const std::map<std::int64_t, Object> Counts::*objects, Compare compare) {
-    if (health.counts.size() <= rate_checks) return std::nullopt;
+Findings compare_counts(const Health& health, const std::map<std::int64_t, Object> Counts::*objects, Compare compare,
+                        std::size_t checks_min = rate_checks) {
+    if (health.counts.size() <= checks_min) return std::nullopt;
     const auto& earlier = health.counts.front().*objects;
     Found found;
     for (const auto& [id, now] : health.counts.back().*objects) {
@@ -469,16 +470,21 @@ Findings check_late_events(const Health& health, const State&) {
     });
 }
 
+// It compares no rates, so it also sees the first minute after a start.
 Findings check_omissions(const Health& health, const State&) {
-    return compare_counts(health, &Counts::views, [](const Counts::View& before, const Counts::View& now) {
-        if (now.omitted <= before.omitted) return std::string();
-        return concat(
-            now.name, " has left out ", people_count(now.omitted - before.omitted),
-            " of its events or values. See why: SELECT * FROM sys.omissions WHERE view = ", sql::quote_string(now.name),
-            now.without_partner > before.without_partner
-                ? ". If its join is meant to drop events without a partner, write DISCARD UNMATCHED behind ON."
-                : "");
-    });
+    return compare_counts(
+        health, &Counts::views,
+        [](const Counts::View& before, const Counts::View& now) {
+            if (now.omitted <= before.omitted) return std::string();
+            return concat(
+                now.name, " has left out ", people_count(now.omitted - before.omitted),
+                " of its events or values. See why: SELECT * FROM sys.omissions WHERE view = ",
+                sql::quote_string(now.name),
+                now.without_partner > before.without_partner
+                    ? ". If its join is meant to drop events without a partner, write DISCARD UNMATCHED behind ON."
+                    : "");
+        },
+        1);
 }
 
 Findings check_partitions(const Health& health, const State&) {

@@ -589,11 +589,11 @@ Outcome perform(const Run& run, const sql::FlushView& as_written) {
     return changed(run, run.context.catalog.flush(flush));
 }
 
-Outcome perform(const Run& run, const sql::ResendUnmatched& as_written) {
-    sql::ResendUnmatched resend = as_written;
-    if (auto absent = check_visible(run, "flow", resend.name, false)) return std::move(*absent);
-    if (!resend.discards) TRY(check_disk_space(run.context));
-    return changed(run, run.context.catalog.resend(resend));
+Outcome perform(const Run& run, const sql::ChangeOmissions& as_written) {
+    sql::ChangeOmissions alter = as_written;
+    if (auto absent = check_visible(run, "flow", alter.name, false)) return std::move(*absent);
+    if (alter.change == record::OmissionChange::resend) TRY(check_disk_space(run.context));
+    return changed(run, run.context.catalog.change_omissions(alter));
 }
 
 // Connections belong to the whole server, so a limited key cannot use sinks and sources.

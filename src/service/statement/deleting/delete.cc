@@ -1203,8 +1203,9 @@ class Deletion {
             const auto left = part.is_row_view ? search_.count(part.doomed.name) : Result<std::int64_t>(0);
             if (left && left.value() > 0) {
                 part.doomed.count = std::max<std::int64_t>(part.doomed.count.value_or(0) - left.value(), 0);
-                part.doomed.note =
-                    concat("not reached: ", left.value(), " rows that follow from other rows, or that came meanwhile");
+                part.doomed.note = concat("not reached: ", left.value(),
+                                          " rows that follow from other rows, or that came meanwhile. Delete those in "
+                                          "the streams and tables that it reads, with CASCADE");
             }
             deleted += part.doomed.count.value_or(0);
         }

@@ -111,7 +111,7 @@ Outcome perform(const Run& run, const sql::DropObject& drop);
 Outcome perform(const Run& run, const sql::RebuildView& rebuild);
 Outcome perform(const Run& run, const sql::AlterView& alter);
 Outcome perform(const Run& run, const sql::RefreshView& refresh);
-Outcome perform(const Run& run, const sql::ResendUnmatched& resend);
+Outcome perform(const Run& run, const sql::ChangeOmissions& alter);
 Outcome perform(const Run& run, const sql::FlushView& flush);
 Outcome perform(const Run& run, const sql::ChangeConnector& change);
 Outcome perform(const Run& run, const sql::ChangeAlert& change);
