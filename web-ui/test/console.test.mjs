@@ -120,6 +120,20 @@ test("events that arrive out of order take their places in time", async (t) => {
   noFaults(page);
 });
 
+test("the changes of a table become a stream", async (t) => {
+  await node.sql("CREATE TABLE shelves (shelf TEXT PRIMARY KEY, boxes INTEGER)");
+  await node.send("shelves", [{ shelf: "north", boxes: 4 }]);
+  const { page, click } = await open(t, "/v/shelves/definition");
+  await click("Stream its changes");
+  await click("Create the stream");
+  await page.waitForURL(/\/s\/shelves_changes$/);
+  await page.getByRole("option", { name: /north/ }).waitFor();
+  await page.getByRole("link", { name: "Show its state" }).click();
+  await page.getByRole("link", { name: "Definition" }).click();
+  await page.getByText("of the changes of shelves").waitFor();
+  noFaults(page);
+});
+
 test("a log's errors become a stream, with an extracted field and a value from a table", async (t) => {
   await node.sql("CREATE TABLE hosts (host TEXT PRIMARY KEY, team TEXT, payload TEXT)");
   await node.send("hosts", [{ host: "web-1", team: "checkout" }]);

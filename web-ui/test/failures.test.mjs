@@ -116,6 +116,7 @@ const changes = {
   "stream/drift.tsx": { "view for BI tools": ["/s/raw/schema", "View for BI tools", "Create view"] },
   "dead/fix.tsx": { "resend a dead letter": [letters, "Fix and resend", ["The event, for orders", '{"who":"bob","n":2}'], "Dry run", "Resend"] },
   "pages/dead-letters.tsx": { "delete dead letters": [letters, "Delete all", confirm("orders"), "Delete"] },
+  "view/changes.tsx": { "stream the changes of a view": ["/v/totals/definition", "Stream its changes", "Create the stream"] },
   "view/edit-row.tsx": { "edit a row": ["/v/prices", "Edit row 1", ["price", "3"], "Save"] },
   "pipeline/edit.tsx": { "apply a plan": ["/v/totals/definition", "Edit SQL", ["SQL", "CREATE MATERIALIZED VIEW totals AS SELECT who, sum(n) AS n, count(*) AS c FROM orders GROUP BY 1"], "Show the plan", "Apply the plan"] },
   "sql/saved.tsx": { "save a query": ["/queries", "Edit all", "Save"] },

@@ -131,12 +131,18 @@ Status ChangeWriter::remove_all() {
     });
 }
 
+Status ChangeWriter::adopt(const record::Record& written) {
+    TRY(state_->erase_name(pending_rows, written.key));
+    if (written.has_value) TRY(note(written.key, hash_of_value(written.value), {}));
+    return spill_if_large(*state_, drafts_);
+}
+
 Status ChangeWriter::process(const InputRows& /*input*/, DerivedLog& /*log*/, FlowCounts& /*counts*/) {
     return Error{Errc::corrupt, "a stream of changes reads no events"};
 }
 
 Status ChangeWriter::end_entry(DerivedLog& log, FlowCounts& counts) {
-    return for_each_item(*state_, drafts_, pending_rows, [&](StateItems::value_type& item) -> Result<bool> {
+    Status written = for_each_item(*state_, drafts_, pending_rows, [&](StateItems::value_type& item) -> Result<bool> {
         const std::string& key = item.first;
         TRY(state_->erase_name(pending_rows, key));
         PendingChange change(item.second);
@@ -153,6 +159,8 @@ Status ChangeWriter::end_entry(DerivedLog& log, FlowCounts& counts) {
                     false));
         return true;
     });
+    if (!written || state_->bytes() <= limits::view_state_bytes_max) return written;
+    return Error{Errc::too_large, "the keys of its rows have more than 4 GiB: DROP it, and give its view a KEEP"};
 }
 
 Result<std::int64_t> ChangeWriter::first_needed_offset() {

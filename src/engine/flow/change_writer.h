@@ -41,6 +41,8 @@ class ChangeWriter final : public Follower, public Deriver {
     Status put(ObjectId source, std::string_view key, const std::vector<store::Value>* row) override;
     Status remove_before(ObjectId source, std::string_view key) override;  // writes no tombstones
     Status remove_all();  // a row that is put again within this entry gets no tombstone
+    // For a stream that has records and no state. Call it for each in order, and then put all rows.
+    Status adopt(const record::Record& written);
 
     Status process(const InputRows& input, DerivedLog& log, FlowCounts& counts) override;
     Status end_entry(DerivedLog& log, FlowCounts& counts) override;

@@ -194,7 +194,7 @@ function Stream({ name, rest, chooser }: PageProps & { name: string; chooser: Co
       </div>
       {(info.data.value?.settings.table || info.data.value?.settings.derived) && (
         <p class="dim">
-          {info.data.value.settings.table ? "These are the changes of a table." : "This stream is derived from another."}{" "}
+          {info.data.value.settings.table ? "These are the changes of a table." : "This stream is derived from another relation."}{" "}
           <Link to={viewPath(name)}>{info.data.value.settings.table ? "Show its rows" : "Show its state"}</Link>
         </p>
       )}

@@ -27,6 +27,7 @@ import { Protection } from "../ui/protection.tsx";
 import type { PageProps } from "../ui/pages.ts";
 import { Empty, Nowhere, Shown } from "../ui/states.tsx";
 import { Head, Says, Tile, Time } from "../ui/values.tsx";
+import { StreamChanges } from "../view/changes.tsx";
 import { ViewChart } from "../view/chart.tsx";
 import { Rows } from "../view/rows.tsx";
 import { Windows } from "../view/windows.tsx";
@@ -82,6 +83,9 @@ function One({ name, tab }: { name: string; tab: string }) {
         )}
         {view && <Protection key={name} name={name} kind={view.kind ?? "view"} isEditable={tab === "definition"} />}
         <span class="spring" />
+        {view && view.kind !== "stream" && tab === "definition" && may("operate") && (
+          <Opener label="Stream its changes">{(close) => <StreamChanges name={name} close={close} />}</Opener>
+        )}
         <CopyAs forms={() => forms(name, view?.kind === "stream" && !tab ? "definition" : tab, view?.windows !== null)} />
       </div>
       <Shown of={state} what="The view" all="views">
@@ -107,7 +111,7 @@ function One({ name, tab }: { name: string; tab: string }) {
                     {id === "late" && Number(s.view.late) > 0 ? `${title} (${f.count(s.view.late)})` : title}
                   </Link>
                 ))}
-              {s.view.stream === name && <Link to={streamPath(name)}>Changes</Link>}
+              {s.view.stream === name && s.view.kind !== "stream" && <Link to={streamPath(name)}>Changes</Link>}
             </nav>
             {tab === "windows" ? (
               <Windows s={s} />

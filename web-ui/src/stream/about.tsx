@@ -147,7 +147,7 @@ const words: Record<string, [string, string]> = {
   masks: ["Masks", "these values are replaced before an event is stored"],
   schema: ["Schema", "the registry's subject that events must satisfy"],
   undeclared: ["Created by its first event", "instead of by CREATE STREAM"],
-  derived: ["Derived", "its events come from a SELECT"],
+  derived: ["Derived", "its events come from a SELECT, or from the changes of rows"],
   table: ["Table", "its events are the changes of the rows"],
 };
 

@@ -135,6 +135,7 @@ Status Applier::announce_stream(Stream& stream, std::unique_ptr<View> flow, cons
         const bool is_built = (flow->first_ms != INT64_MAX || start != nullptr) && Flows::has_events_to_read(*flow);
         View& added = *TRY(flows_->add(std::move(flow), is_built, start != nullptr ? start->after : LogIndex()));
         TRY(flows_->add_stream_rows(added));
+        TRY(flows_->adopt_changes(added));
         TRY(flows_->seed(added));
     }
     if (recovered_) outputs_.stream_defined(facts_of(stream, true));

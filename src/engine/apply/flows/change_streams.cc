@@ -1,9 +1,10 @@
 // Streams AS CHANGES OF a view or a table (flow/change_writer.h): the part of Applier::Flows that makes them follow
-// when their source gets another definition.
+// when their source gets another definition, or when an undo brings them back.
 //
 // Such a stream is told that all rows are gone, and then of all present ones. It writes only what differs.
 #include "apply/flows/flows.h"
 #include "base/utf8.h"
+#include "definitions/tables.h"
 #include "planner/change_stream.h"
 
 #include <algorithm>
@@ -16,6 +17,18 @@ Status Applier::Flows::send_changes_again(View& view) {
     if (view.stopped()) return {};
     TRY(view.changes->remove_all());
     return seed(view);
+}
+
+Status Applier::Flows::adopt_changes(View& view) {
+    if (view.changes == nullptr || view.output->events_ever() == 0) return {};
+    const auto batches = TRY(log::PartitionReader::open(self_.disk_, partition_dir(self_.options_.dir, view.id, 0),
+                                                        log::read_bound(view.output->partition(0).state()), {}, true));
+    while (const auto bytes = TRY(batches->next())) {
+        auto records = TRY(record::RecordIterator::open(TRY(record::read_batch(*bytes)), limits::batch_bytes_max));
+        for (record::Record one; TRY(records.next(one));)
+            TRY(view.changes->adopt(one));
+    }
+    return {};
 }
 
 Status Applier::Flows::follow_own_columns(Stream& stream, const record::Schema& before) {

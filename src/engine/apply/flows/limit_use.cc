@@ -21,6 +21,7 @@ constexpr double limit_share_steps = 100'000;  // a smaller change is not writte
 // Recurses along a chain of flows, whose length is limited.
 bool Applier::View::is_bounded_by_time() const {
     const auto is_finite = [](std::int64_t keep_ms) { return keep_ms >= 0 && keep_ms != record::retain_forever_ms; };
+    if (changes != nullptr) return followed.at(0)->is_bounded_by_time();
     if (!rows) return op && is_finite(plan.aggregation.keep_ms);
     if (rows->rollup() != nullptr) return is_finite(rows->rollup()->keep_ms);
     return rows->reads_clock() || std::ranges::any_of(followed, &View::is_bounded_by_time);
@@ -33,6 +34,7 @@ Status Applier::View::write_limit_use(store::Database& database, std::uint64_t k
     };
     if (stateful() != nullptr) add(stateful()->limit_use());
     if (table) add(table->limit_use(keys_max));
+    if (changes != nullptr) add({changes->state().bytes(), limits::view_state_bytes_max, nullptr, true});
     if (rows && !traits().is_recomputed) add(TRY(rows->limit_use()));
     if (!nearest) return {};
     const double share = std::round(nearest->share() * limit_share_steps) / limit_share_steps;

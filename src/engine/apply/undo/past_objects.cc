@@ -166,9 +166,9 @@ bool PastShard::is_built_again(ObjectId id) const {
         case FlowType::row_view:
         case FlowType::refreshed_view:
         case FlowType::waiting_stream:
-        case FlowType::change_stream:
             return true;  // only a build brings their state back
         case FlowType::derived_stream:
+        case FlowType::change_stream:
         case FlowType::declared_table:
         case FlowType::derived_table:
             break;  // their events and rows are copied

@@ -25,6 +25,7 @@
 #include "record/subtypes.h"
 #include "record/time.h"
 #include "record/time_math.h"
+#include "sql/statement.h"
 
 #include <algorithm>
 #include <cstddef>
@@ -121,6 +122,10 @@ class StreamReader final : public RowReader {
         TRY(check_lossless_stream(job_.definition, stream_.get()));
         events_ = TRY(query::EventReader::open(*job_.disk, job_.shard_dir));
         const record::Schema& schema = stream_->schema;
+        if (stream_->is_derived) {
+            const sql::CreateStream create = TRY(sql::parse_as<sql::CreateStream>(stream_->statement));
+            is_of_changes_ = create.query && create.query->is_changes;
+        }
         for (const record::Column& column : schema.columns) {
             adapters::Column& added = relation_.columns.emplace_back(
                 column_of(job_, column.name,
@@ -468,6 +473,10 @@ class StreamReader final : public RowReader {
         if (event.has_value) row.value = out.keep(event.value);
         row.headers = out.keep(event.headers);
         row.json = row.value ? as_json(row, *row.value, out) : "null";
+        // A target that gets only JSON must learn which row is gone. The key is an object.
+        if (!row.value && is_of_changes_ && event.key.ends_with('}'))
+            row.json = out.keep(
+                concat(event.key.substr(0, event.key.size() - 1), event.key == "{}" ? "" : ",", "\"_deleted\":true}"));
     }
 
     // A column for the whole value is null if that is no JSON. In the target, it would look like a tombstone.
@@ -545,6 +554,7 @@ class StreamReader final : public RowReader {
     Job& job_;
     const adapters::Traits traits_;
     const bool reads_columns_, reads_events_;
+    bool is_of_changes_ = false;  // the stream is AS CHANGES OF
     record::StreamPtr stream_;
     adapters::Relation relation_;
     std::unique_ptr<query::EventReader> events_;
