@@ -98,10 +98,10 @@ SELECT units FROM recent ORDER BY 1;
 
 -- OVER, and a view whose windows a FLUSH has closed.
 CREATE STREAM ticks (n INTEGER, ts TIMESTAMP, EVENT TIME ts) PARTITIONS 1;
-CREATE STREAM steps AS SELECT n - lag(n) OVER (ORDER BY ts) AS step, ts FROM ticks;
+CREATE STREAM steps AS SELECT n - lag(n) OVER (ORDER BY ts) AS step, ts FROM ticks LATENESS 10s;
 INSERT INTO ticks VALUES (1, '2026-01-01 10:00'), (4, '2026-01-01 11:00'), (9, '2026-01-01 12:00');
 FLUSH steps;
-CREATE OR REPLACE STREAM steps AS SELECT n + lag(n) OVER (ORDER BY ts) AS step, ts FROM ticks REBUILD;
+CREATE OR REPLACE STREAM steps AS SELECT n + lag(n) OVER (ORDER BY ts) AS step, ts FROM ticks LATENESS 10s REBUILD;
 SELECT step FROM steps WHERE step < 13;
 --> step
 --> 5

@@ -233,7 +233,8 @@ def test_a_rollup_that_adds_up_counts_a_backfill_of_removed_windows() -> None:
                 [key[0], len(ns), sum(ns), min(ns), max(ns), sum(ns)] for key, ns in sorted(groups.items())], step
             assert total(server, "overall") == sum(map(sum, groups.values()))
         assert warnings_of(server, "SELECT * FROM days") == ""
-        assert "is closed" in refusal(server, f"DELETE FROM orders WHERE ts < {START + DAY} REBUILD")[0]
+        server.sql(f"DELETE FROM orders WHERE ts < {START + DAY} REBUILD")
+        assert total(server, "overall") == sum(sum(ns) for (_, day), ns in groups.items() if day > 0)
 
 
 def test_equal_numbers_of_a_member_are_one_group() -> None:

@@ -154,7 +154,7 @@ def test_rollups_delete_erases_their_groups():
         server.kill()
         server.start()
         assert server.sql("SELECT * FROM v") == [[3, 2]]
-        server.sql("DELETE FROM minutes WHERE g = 2")
+        server.sql("DELETE FROM minutes WHERE g = 2 KEEP RESULTS")
         send(server, "s", [{"g": 2, "ts": START + 31 * MINUTE}])
         assert server.sql("SELECT * FROM v ORDER BY g") == [[2, 1], [3, 2]]
 

@@ -245,8 +245,10 @@ Status Applier::Flows::empty_flow(View& flow) {
     overlong_texts.forget(flow.id);
     omissions.forget(flow.id);
     unknown_zones.erase(flow.id.packed());
-    // The row of _erased_rows stays, because it tells sinks that rows can go.
-    std::string removal = concat("REPLACE INTO _erased_rows VALUES (", flow.id.packed(), ", 0)");
+    // With KEEP, a row of _erased_rows tells sinks that the oldest rows may have gone for another reason.
+    std::string removal = flow.op && flow.plan.aggregation.keep_ms >= 0
+                              ? concat("REPLACE INTO _erased_rows VALUES (", flow.id.packed(), ", 0)")
+                              : concat("DELETE FROM _erased_rows WHERE view = ", flow.id.packed());
     for (const char* table : {"_windows", "_watermarks", "_overflows", "_overlong_texts", "_unknown_zones",
                               "_omissions", "_omitted_events"})
         append_all(removal, "; DELETE FROM ", table, " WHERE view = ", flow.id.packed());
@@ -260,6 +262,9 @@ Status Applier::Flows::open_emptied(View& flow) {
     const bool is_from_now = TRY(starts_from_now(flow.kind, flow.name, flow.statement));
     flow.history = {.created = self_.applied()};
     if (!is_from_now) flow.created_at_ms = self_.last_append_ms();
+    if (flow.output == nullptr)
+        self_.exec_later(
+            concat("UPDATE _objects SET created_at = ", flow.created_at_ms, " WHERE id = ", flow.id.packed()));
     flow.first_ms = is_from_now ? INT64_MAX : INT64_MIN;
     flow.has_one_delay = true;
     flow.is_at_limit = false;
