@@ -5,7 +5,7 @@ import pytest
 
 from support.databases import LogicalPostgres
 from support.mirrors import Case, agrees, begin, has_sum, table_of
-from support.postgres import PostgresServer, connect, rows
+from support.postgres import PostgresServer, connect, driver, rows
 from support.postgres_notices import notices_of
 from support.targets import becomes, settings
 
@@ -27,7 +27,7 @@ def test_declared_types_of_a_stream_and_a_mirror_give_the_results_of_postgres() 
         begin(t, f"SET TimeZone = 'America/New_York'; CREATE TABLE a ({COLUMNS}, PRIMARY KEY (id));"
                  f"INSERT INTO a VALUES {ROWS}")
         agrees(t, "a", "id, n")
-        with connect(server) as ours, type(ours).connect(postgres.address, autocommit=True) as theirs:
+        with connect(server.postgres) as ours, driver().connect(postgres.address, autocommit=True) as theirs:
             ours.execute(f"SET TimeZone = 'America/New_York'; CREATE STREAM e ({COLUMNS}); INSERT INTO e VALUES {ROWS}")
             for session in ours, theirs:
                 session.execute("SET TimeZone = 'Asia/Tokyo'")
@@ -49,7 +49,7 @@ def test_declared_types_of_a_stream_and_a_mirror_give_the_results_of_postgres() 
 def test_declared_types_leave_instants_and_stored_columns_as_they_are() -> None:
     create = ("STREAM {} (n integer, at timestamp, t timestamp, own timestamp ZONE 'UTC', got timestamp FROM TIMESTAMP,"
               " EVENT TIME at)")
-    with PostgresServer() as server, connect(server) as session:
+    with PostgresServer() as server, connect(server.postgres) as session:
         assert "as the EVENT TIME" in notices_of(session, "CREATE " + create.format("new"))
         server.sql("CREATE " + create.format("old"))
         for name in "new", "old":
@@ -62,7 +62,7 @@ def test_declared_types_leave_instants_and_stored_columns_as_they_are() -> None:
 
 
 def test_declared_types_of_a_derived_stream_hold_for_a_choice_of_numbers() -> None:
-    with PostgresServer() as server, connect(server) as session:
+    with PostgresServer() as server, connect(server.postgres) as session:
         session.execute("CREATE STREAM s (n int, r float8); INSERT INTO s VALUES (1, 0.5)")
         session.execute("CREATE STREAM d AS SELECT iif(n = 1, n, n::real) a, coalesce(n, n::real) b, iif(n = 2, n, r) c "
                         "FROM s")

@@ -65,7 +65,7 @@ def test_postgres_dialect_gives_the_answers_of_postgresql() -> None:
     names = [column.split()[0] for column in STREAM.split(", ")]
     with Postgres() as postgres, PostgresServer() as server, connect(server.postgres) as ours, \
             driver().connect(postgres.address, autocommit=True) as theirs:
-        ours.execute(f"CREATE STREAM kinds ({STREAM})")
+        server.sql(f"CREATE STREAM kinds ({STREAM})")
         theirs.execute(f"CREATE TABLE kinds ({TABLE})")
         for row in ROWS:
             event: dict[str, Any] = {name: value for name, value in zip(names, row) if value is not None}
@@ -82,7 +82,7 @@ def test_postgres_dialect_gives_the_answers_of_postgresql() -> None:
 def test_postgres_dialect_lists_streams_tables_and_views() -> None:
     with PostgresServer() as server, connect(server.postgres) as session:
         for statement in (
-                'CREATE STREAM "shop-orders" (id INTEGER NOT NULL, price REAL, at TIMESTAMP, EVENT TIME at)',
+                'CREATE STREAM "shop-orders" (id BIGINT NOT NULL, price REAL, at TIMESTAMP, EVENT TIME at)',
                 "CREATE TABLE people (id INTEGER PRIMARY KEY, name TEXT)",
                 'CREATE MATERIALIZED VIEW hours AS SELECT window_start, count(*) AS n FROM TUMBLE("shop-orders", 1h) '
                 "GROUP BY window_start",

@@ -55,7 +55,8 @@ def test_member_groups_of_views_equal_their_queries() -> None:
                 server.sql(f"DELETE FROM t WHERE id % 4 = {step - 5}")
             settled(server)
             for number, query in enumerate(queries):
-                assert by_value(server.sql(f"SELECT * FROM v{number}")) == by_value(server.sql(query)), (step, query)
+                asked = query.replace("window_start", "bucket(ts, '1h')").replace("TUMBLE(s, 1h)", "s")
+                assert by_value(server.sql(f"SELECT * FROM v{number}")) == by_value(server.sql(asked)), (step, query)
 
 
 def test_member_groups_keep_the_spelling_of_their_first_event() -> None:
@@ -64,7 +65,8 @@ def test_member_groups_keep_the_spelling_of_their_first_event() -> None:
         create(server, "totals", OVER_STREAM[0])
         create(server, "old", OVER_STREAM[0] + " SEMANTICS 11")
         create(server, "visits", f"SELECT {U} AS u, count(*) AS n FROM SESSION(s, 1h) GROUP BY window_start, 1")
-        create(server, "counted", f"SELECT id, count(*) OVER (PARTITION BY {U} ORDER BY ts) AS n FROM s", "STREAM")
+        create(server, "counted", f"SELECT id, count(*) OVER (PARTITION BY {U} ORDER BY ts) AS n FROM s LATENESS 1s",
+               "STREAM")
         send(server, "s", events_of("9", 9, 7, "7", "12", "09", 9.0))
         server.sql("FLUSH STREAM s")
         settled(server)

@@ -83,7 +83,7 @@ class Microseconds {
             if (const Nodes values = branches_of(node); !values.empty()) {
                 for (Node* value : values)
                     convert(*value);
-                return node.give_type(computed_microseconds);
+                return node.give_type(computed_microseconds | (node.type & of::local));
             }
         }
         if (!tries && is_refused_time(typed_, node))
@@ -97,6 +97,8 @@ class Microseconds {
     void become(Node& node, const Node& other, TypeSet type = computed_microseconds) {
         const std::size_t token = node.token;
         const bool is_tried = typed_.is_tried(node);
+        // An outer query must not apply its zone to a local time again.
+        if (type.has(of::microseconds)) type = type | (node.type & of::local);
         TypedTree::replace(node, other);
         if (is_tried && node.written == nullptr) node.token = token;  // see silence_tried_casts()
         node.give_type(type);

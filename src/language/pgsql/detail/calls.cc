@@ -314,6 +314,7 @@ Value Translator::converted_array(const Value& value, Type to) {
     return with_each_element(value, to, convert(element, element_of(to)).sql);
 }
 
+// An element has quotes if it could not be read back without them.
 Value Translator::array_as_text(const Value& array) {
     const Value element = from_json("value", element_of(array.type));
     const std::string text =
