@@ -84,3 +84,15 @@ CREATE OR REPLACE MATERIALIZED VIEW kinds AS
 DROP TABLE items CASCADE;
 SELECT * FROM s;
 --> error: s
+
+-- The advice about a hidden key works for a view that keeps events.
+CREATE STREAM bids (amount INTEGER);
+CREATE MATERIALIZED VIEW best AS SELECT amount, _event_time AS at, _partition AS part, _offset AS place FROM bids ORDER BY amount DESC LIMIT 1;
+CREATE STREAM best_changes AS CHANGES OF best;
+INSERT INTO bids VALUES (1);
+INSERT INTO bids VALUES (2);
+SELECT place, amount FROM best_changes ORDER BY place, _offset;
+--> place | amount
+--> 0     | 1
+--> 0     | NULL
+--> 1     | 2

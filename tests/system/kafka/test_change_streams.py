@@ -245,6 +245,23 @@ def test_an_erasure_by_value_takes_the_history_of_its_rows_and_spares_the_rows_t
 
 
 @pytest.mark.costly
+def test_an_erasure_finds_earlier_values_in_the_changes_of_views_that_it_does_not_follow() -> None:
+    with Server() as server:
+        for statement in (ORDERS, "CREATE MATERIALIZED VIEW v AS SELECT last(customer) AS customer FROM orders", CHANGES,
+                          NO_COMPACTION, TOTALS.format("r") + " HAVING count(*) < 2 REFRESH EVERY 1h",
+                          "CREATE STREAM r_changes AS CHANGES OF r"):
+            server.sql(statement)
+        for numbers in [5], [10, 11]:
+            send(server, "orders", map(order, numbers))
+            server.sql("REFRESH MATERIALIZED VIEW r")
+        assert [server.sql(f"SELECT count(*) FROM {name} WHERE customer = '{ANN}'")[0][0] > 0
+                for name in ("v", "r", "s", "r_changes")] == [False, False, True, True]
+        erase(server, ERASE)
+        assert not [path for path in files_with(server) if "/streams/" in path]
+        assert server.sql("SELECT customer FROM s UNION ALL SELECT customer FROM r_changes") == [["c2"], ["c2"]]
+
+
+@pytest.mark.costly
 def test_a_tombstone_outlasts_an_erasure_until_a_group_that_was_away_has_read_it() -> None:
     with KafkaServer() as server:
         for statement in ORDERS, TOTALS.format("v"), CHANGES, NO_COMPACTION:

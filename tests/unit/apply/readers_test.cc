@@ -27,7 +27,9 @@ struct ReaderBench : Bench {
         const sql::FindStream find = [this](std::string_view name) { return definitions->source(name); };
         sql::Statement parsed = sql::parse(text).value();
         if (auto* stream = std::get_if<sql::CreateStream>(&parsed)) {
-            if (stream->query) *stream = settle_flow(*stream, nullptr, find, Format::v4).value();
+            if (stream->query)
+                *stream =
+                    settle_flow(*stream, nullptr, find, stream->query->is_changes ? format_newest : Format::v4).value();
             make(log::ObjectKind::stream, stream->name.c_str(), sql::canonical(*stream).c_str());
         } else {
             auto& view = std::get<sql::CreateView>(parsed);
@@ -151,6 +153,34 @@ TEST_CASE("readers: a view that keeps too much stops, and so do those that read 
     b.settle();
     CHECK(b.definitions->flow("sums")->state.text().starts_with("stopped: it keeps more than 16 rows and values"));
     CHECK(b.definitions->flow("best")->state.text() == "stopped: sums, which it reads, has stopped");
+}
+
+TEST_CASE("readers: a stream of changes stops with its view, and gets the differences when that is replaced") {
+    ReaderBench b([](ApplyOptions& options) { options.groups_max = 4; }, format_newest);
+    b.view("sums", "SELECT * FROM (SELECT k, sum(n) AS n FROM s GROUP BY k)");
+    b.create("CREATE STREAM changed AS CHANGES OF sums");
+    const auto records = [&b] {
+        b.settle();
+        return b.rows(
+            concat("SELECT stored FROM _counters WHERE stream = ", b.definitions->stream("changed")->id.packed()));
+    };
+    b.send("s", {{1, 1}, {1, 1}, {2, 2}, {3, 3}});
+    b.send("s", {{1, 0}, {2, 5}, {2, -5}});
+    CHECK(records() == "3");
+    b.checkpoint();
+    b.send("s", {{2, 1}, {4, 0}, {5, 0}, {6, 0}, {7, 0}, {8, 0}, {9, 0}});
+    CHECK(records() == "3");
+    CHECK(b.definitions->flow("changed")->state.text() == "stopped: sums, which it reads, has stopped");
+    b.create(
+        "CREATE OR REPLACE MATERIALIZED VIEW sums AS SELECT * FROM (SELECT k, sum(n) AS n FROM s WHERE k < 3 GROUP BY "
+        "k)");
+    b.make_live();
+    CHECK(records() == "5");  // 2 has another sum, and 3 is gone
+    CHECK(b.definitions->flow("changed")->state.is_live());
+    const std::string before = b.digest();
+    b.jobs.clear();
+    b.reopen_and_replay();
+    CHECK(b.digest() == before);
 }
 
 TEST_CASE("readers: from format 6 on, the checkpoint has when a view stopped, and whether it was ever built") {

@@ -908,8 +908,9 @@ class Deletion {
     struct Changes {
         apply::ViewPtr flow;
         std::size_t part = 0;
-        // Of the records that the condition matches. If it does not fit the stream, the rows that change count.
-        std::optional<std::set<std::string>> keys = {};
+        std::optional<std::set<std::string>> keys = {};  // of the matching records. None: it lacks a column
+        // The condition means the same here. Otherwise the rows that change during the DELETE count too, if any can.
+        bool is_exact = false, takes_changed_rows = false;
         std::int64_t first_new_offset = 0;
     };
 
@@ -926,17 +927,21 @@ class Deletion {
         const Result<std::string> fits =
             search_.follow_join(*all_->source(parts_[0].doomed.name), stream, origins, meaning);
         if (!fits && !is_unfit(fits.error())) return fits.error();
-        if (fits) changes.keys = TRY(search_.find_record_keys(stream, doomed));
+        // Too many matches do no harm, because they only cost earlier versions of rows, as a compaction would.
+        if (!search_.names_places()) {
+            Result<std::set<std::string>> keys = search_.find_record_keys(stream, doomed);
+            if (!keys && !is_unfit(keys.error())) return keys.error();
+            if (keys) changes.keys = std::move(keys).value();
+        }
         const auto keeps_its_rows = [&](const auto& other) {
             const apply::ViewDefinition& source = *other.value;
             return source.id == flow->sources.at(0) && source.type == apply::FlowType::aggregation &&
                    source.id != reached_.front() && !erased_.contains(source.id);
         };
-        if (!fits && std::any_of(all_->views.begin(), all_->views.end(), keeps_its_rows)) {
-            add_note(stream.name, "stream", "not reached: it has the rows of a view that is not reached");
-            return {};
-        }
-        parts_.push_back({.doomed = std::move(doomed), .is_traced = !fits});
+        changes.is_exact = fits && changes.keys;
+        changes.takes_changed_rows =
+            !changes.is_exact && std::none_of(all_->views.begin(), all_->views.end(), keeps_its_rows);
+        parts_.push_back({.doomed = std::move(doomed), .is_traced = !changes.keys});
         changes_.push_back(std::move(changes));
         Doomed letters{concat(stream.name, sql::dead_letters_suffix), "dead letters", stream.id};
         TRY(search_.find_dead_letters(stream, letters));
@@ -960,8 +965,9 @@ class Deletion {
     // Sets the offsets of its part, and returns its note.
     Result<std::string> find_change_records(const Changes& changes) {
         const ChangeRecords records(run_, *all_, *changes.flow);
-        ChangeRecords::Found found =
-            TRY(records.records_of(changes.keys ? *changes.keys : TRY(records.keys_from(changes.first_new_offset))));
+        std::set<std::string> keys = changes.keys.value_or(std::set<std::string>());
+        if (changes.takes_changed_rows) keys.merge(TRY(records.keys_from(changes.first_new_offset)));
+        ChangeRecords::Found found = TRY(records.records_of(keys));
         std::map<std::string, query::EventPlaces> deletions{{changes.flow->name, found.tombstones}};
         TRY(trace_records(*changes.flow, found.tombstones, [&](const auto& flow, const query::TracedEvents& traced) {
             if (flow.kind == apply::FlowKind::stream) deletions[flow.name] = traced.events;
@@ -974,8 +980,13 @@ class Deletion {
                                    "not read them. Delete those keys again when it has, or compaction removes them"));
             found.tombstones.clear();
         }
-        if (changes.keys && found.present_rows > 0)
+        if (!changes.takes_changed_rows && found.present_rows > 0)
             notes.push_back(concat("not reached: the last records of ", found.present_rows, " rows that stay"));
+        if (!changes.keys)
+            notes.push_back(
+                concat("not reached: earlier versions of rows that this DELETE has not changed, because the "
+                       "condition does not fit here. To remove those, run ALTER STREAM ",
+                       sql::quoted_if_needed(changes.flow->name), " COMPACT"));
         Doomed& doomed = parts_[changes.part].doomed;
         std::ranges::merge(found.outdated, found.tombstones, std::back_inserter(doomed.offsets));
         doomed.count = std::ssize(doomed.offsets);
@@ -995,8 +1006,8 @@ class Deletion {
         parts_[changes.part].doomed.note = is_early ? "not done yet: send the DELETE again after the refresh" : note;
         const std::size_t first_part = parts_.size();
         table_repairs_.clear();
-        // Rows that only changed meanwhile may be anybody's, so what flows have made of those stays.
-        const query::EventPlaces erased = changes.keys ? parts_[changes.part].doomed.offsets : query::EventPlaces();
+        // Other records may be anybody's, so what flows have made of those stays.
+        const query::EventPlaces erased = changes.is_exact ? parts_[changes.part].doomed.offsets : query::EventPlaces();
         TRY(trace_records(*changes.flow, erased, [this](const auto& flow, const query::TracedEvents& traced) -> Status {
             const bool is_reached = flow.kind == apply::FlowKind::stream || TRY(plan_table_repair(flow, traced));
             return is_reached && !traced.events.empty()
@@ -1165,7 +1176,8 @@ class Deletion {
         mark_ = catalog::mark_for_archive(*all_, mark);
         std::int64_t deleted = 0;
         for (Changes& changes : changes_)
-            if (!changes.keys) changes.first_new_offset = TRY(ChangeRecords(run_, *all_, *changes.flow).end_offset());
+            if (changes.takes_changed_rows)
+                changes.first_new_offset = TRY(ChangeRecords(run_, *all_, *changes.flow).end_offset());
         if (const Result<LogIndex> rebuilt = rebuild_ ? log_entry(*rebuild_) : LogIndex(); !rebuilt) {
             const Error& error = rebuilt.error();
             has_changed_ = error.code != Errc::conflict && error.code != Errc::building;
