@@ -62,8 +62,18 @@ CREATE OR REPLACE STREAM low AS CHANGES OF items;
 
 -- A key that the view does not show stays hidden.
 CREATE MATERIALIZED VIEW sizes AS SELECT count(*) AS items FROM items GROUP BY shop;
-CREATE STREAM t AS CHANGES OF sizes;
---> error: sizes must select shop
+CREATE STREAM size_changes AS CHANGES OF sizes;
+INSERT INTO items (shop, id) VALUES ('hidden', 3);
+SELECT count(DISTINCT _row) AS shops, min(length(_row)) AS digits, max(_value) AS value, max(_key LIKE '%hidden%') AS shown
+FROM size_changes;
+--> shops | digits | value       | shown
+--> 2     | 32     | {"items":1} | 0
+CREATE OR REPLACE MATERIALIZED VIEW sizes AS SELECT count(*) AS items, shop FROM items GROUP BY shop;
+--> error: its records have another key
+CREATE STREAM clicks (page TEXT);
+CREATE MATERIALIZED VIEW ends AS SELECT window_end, count(*) AS clicks FROM TUMBLE(clicks, 1h) GROUP BY window_end;
+CREATE STREAM t AS CHANGES OF ends;
+--> error: ends must select window_start
 
 -- Each type can be in the key, and reads back as the view has it.
 CREATE STREAM events (t TEXT, b BOOLEAN, r REAL, d DATE, at TIMESTAMP(6), m DECIMAL(9, 3), x BLOB, j JSON, u UUID);
@@ -84,15 +94,3 @@ CREATE OR REPLACE MATERIALIZED VIEW kinds AS
 DROP TABLE items CASCADE;
 SELECT * FROM s;
 --> error: s
-
--- The advice about a hidden key works for a view that keeps events.
-CREATE STREAM bids (amount INTEGER);
-CREATE MATERIALIZED VIEW best AS SELECT amount, _event_time AS at, _partition AS part, _offset AS place FROM bids ORDER BY amount DESC LIMIT 1;
-CREATE STREAM best_changes AS CHANGES OF best;
-INSERT INTO bids VALUES (1);
-INSERT INTO bids VALUES (2);
-SELECT place, amount FROM best_changes ORDER BY place, _offset;
---> place | amount
---> 0     | 1
---> 0     | NULL
---> 1     | 2

@@ -1,6 +1,7 @@
 #include "flow/change_writer.h"
 
 #include "base/check.h"
+#include "base/encodings.h"
 #include "base/limits.h"
 #include "base/wire.h"
 #include "flow/event_json.h"
@@ -8,6 +9,7 @@
 #include "record/fingerprint.h"
 #include "record/json_string.h"
 #include "record/time.h"
+#include "sql/flow.h"
 #include "stream/row_key.h"
 
 #include <algorithm>
@@ -19,9 +21,9 @@ namespace {
 constexpr const char *told_rows = "r", *pending_rows = "p", *window_offsets = "w";
 constexpr std::size_t value_hash_bytes = 16;
 
-// Replicas must agree on it, and nobody can read it, so it needs no secret.
-std::string hash_of_value(std::string_view value) {
-    const record::Fingerprint hash = record::fingerprint({}, value);
+// A hash that stays in the state needs no secret.
+std::string hash_of_value(std::string_view value, record::FingerprintKey secret = {}) {
+    const record::Fingerprint hash = record::fingerprint(secret, value);
     return concat(bytes_of(le64(hash.hi)), bytes_of(le64(hash.lo)));
 }
 
@@ -38,8 +40,9 @@ struct PendingChange {
 }  // namespace
 
 Result<std::unique_ptr<ChangeWriter>> ChangeWriter::open(const stream::Timeline::Options& options,
-                                                         stream::StateDrafts& drafts, EndOffset end_offset) {
-    std::unique_ptr<ChangeWriter> made(new ChangeWriter(drafts, std::move(end_offset)));
+                                                         stream::StateDrafts& drafts, record::FingerprintKey secret,
+                                                         EndOffset end_offset) {
+    std::unique_ptr<ChangeWriter> made(new ChangeWriter(drafts, secret, std::move(end_offset)));
     made->state_ = TRY(stream::Timeline::open(options, drafts));
     return made;
 }
@@ -48,7 +51,9 @@ void ChangeWriter::set_columns(const record::Schema& own, record::StreamPtr sour
     source_ = std::move(source);
     key_members_.clear();
     members_.clear();
+    hides_key_ = own.column(sql::hidden_key_column) >= 0;
     for (const record::Column& column : own.columns) {
+        if (column.name == sql::hidden_key_column) continue;
         Member member{column, static_cast<std::size_t>(source_->schema.column(column.name)), {}};
         record::append_json_string(column.name, member.name);
         member.name += ':';
@@ -64,6 +69,14 @@ std::string ChangeWriter::object_of(const std::vector<Member>& members, const st
         append_json_value(json, member.column, member.index < row.size() ? row[member.index] : store::Value());
     }
     return json += '}';
+}
+
+std::string ChangeWriter::key_of(std::string_view stored, const std::vector<store::Value>& row) const {
+    std::string json = object_of(key_members_, row);
+    if (!hides_key_) return json;
+    json.pop_back();
+    return concat(json, json.size() > 1 ? "," : "", '"', sql::hidden_key_column, "\":\"",
+                  to_hex(hash_of_value(stored, secret_)), "\"}");
 }
 
 Result<std::string> ChangeWriter::window_of(std::string_view key) {
@@ -94,7 +107,7 @@ Status ChangeWriter::put(ObjectId /*source*/, std::string_view key, const std::v
     const std::string before(TRY(state_->get_name(told_rows, name)).value_or(""));
     std::string_view old_hash = std::string_view(before).substr(0, value_hash_bytes);
     const std::string_view old_key = std::string_view(before).substr(old_hash.size());
-    const std::string new_key = row == nullptr ? "" : object_of(key_members_, *row);
+    const std::string new_key = row == nullptr ? "" : key_of(key, *row);
     if (!before.empty() && old_key != new_key) TRY(note(old_key, std::exchange(old_hash, {}), {}));
     if (row == nullptr) {
         TRY(state_->erase_name(told_rows, name));

@@ -13,6 +13,7 @@
 
 #include "flow/deriver.h"
 #include "flow/follower.h"
+#include "record/fingerprint.h"
 #include "record/stream.h"
 
 #include <cstddef>
@@ -33,7 +34,8 @@ class ChangeWriter final : public Follower, public Deriver {
 
     // `drafts` outlives it. Call set_columns() before it is told of a row. Errors, here and below: corrupt, io.
     static Result<std::unique_ptr<ChangeWriter>> open(const stream::Timeline::Options& options,
-                                                      stream::StateDrafts& drafts, EndOffset end_offset);
+                                                      stream::StateDrafts& drafts, record::FingerprintKey secret,
+                                                      EndOffset end_offset);
 
     // `own` is the stream's schema, and `source` has all its columns.
     void set_columns(const record::Schema& own, record::StreamPtr source);
@@ -58,14 +60,17 @@ class ChangeWriter final : public Follower, public Deriver {
         std::string name;       // as JSON, with its colon
     };
 
-    ChangeWriter(stream::StateDrafts& drafts, EndOffset end_offset)
-        : drafts_(drafts), end_offset_(std::move(end_offset)) {}
+    ChangeWriter(stream::StateDrafts& drafts, record::FingerprintKey secret, EndOffset end_offset)
+        : drafts_(drafts), secret_(secret), end_offset_(std::move(end_offset)) {}
     Result<std::string> window_of(std::string_view key);
+    std::string key_of(std::string_view stored, const std::vector<store::Value>& row) const;
     static std::string object_of(const std::vector<Member>& members, const std::vector<store::Value>& row);
     // `written`: the hash of the key's last value, or empty. Returns whether the stream has a value for the key.
     Result<bool> note(std::string_view key, std::string_view written, std::string_view value);
 
     stream::StateDrafts& drafts_;
+    record::FingerprintKey secret_;  // for sql::hidden_key_column
+    bool hides_key_ = false;
     EndOffset end_offset_;
     std::unique_ptr<stream::Timeline> state_;
     record::StreamPtr source_;

@@ -17,6 +17,11 @@ namespace {
 // Without it, a quiet stream would keep the key of a deleted row for good.
 constexpr const char* compaction_lag_ms_max = "86400000";
 
+std::optional<std::size_t> window_part_of(const record::Stream& source) {
+    if (!source.view || (!source.view->has_windows && source.view->bucket_part < 0)) return std::nullopt;
+    return static_cast<std::size_t>(std::max(source.view->bucket_part, 0));
+}
+
 Result<record::StreamPtr> find_rows_of(const sql::FlowQuery& query, const sql::FindStream& find) {
     record::StreamPtr source = find(query.stream);
     if (source == nullptr)
@@ -29,12 +34,26 @@ Result<record::StreamPtr> find_rows_of(const sql::FlowQuery& query, const sql::F
                           " is a stream, and CHANGES OF needs a materialized view or a table. To copy a stream, write "
                           "AS SELECT * FROM ",
                           sql::quoted_if_needed(source->name));
-    const auto hidden = std::ranges::find(source->primary_key, -1);
-    if (hidden == source->primary_key.end()) return source;
-    const std::string& part =
-        source->view->key_names.at(static_cast<std::size_t>(hidden - source->primary_key.begin()));
-    return refusal_at(query.stream_position, "each record has the key of its row, so ", source->name,
-                      part == "_row" ? " needs a PRIMARY KEY" : " must select " + part);
+    if (source->schema.column(sql::hidden_key_column) >= 0)
+        return refusal_at(query.stream_position, "a stream of changes needs the name ", sql::hidden_key_column,
+                          " itself: give that column of ", source->name, " another name");
+    // A DELETE must be able to tell which rows KEEP has removed.
+    if (const std::optional<std::size_t> part = window_part_of(*source); part && source->primary_key.at(*part) < 0)
+        return refusal_at(query.stream_position, "each record has the window of its row, so ", source->name,
+                          " must select ", source->view->key_names.at(*part));
+    return source;
+}
+
+bool hides_key(const record::Stream& source) {
+    return std::ranges::count(source.primary_key, -1) > 0;
+}
+
+record::Column read_from_key(record::Column column) {
+    column.source = record::ColumnSource::key;
+    column.header = column.path_text;
+    column.path_text = "KEY " + sql::quote_string(column.header);
+    column.path.clear();
+    return column;
 }
 
 record::Column column_for(const record::Stream& source, int index) {
@@ -42,12 +61,7 @@ record::Column column_for(const record::Stream& source, int index) {
     record::Column column = sql::member_column(given.name, std::nullopt);
     types::copy_type(column, given);
     column.is_local = given.is_local;
-    if (std::ranges::count(source.primary_key, index) == 0) return column;
-    column.source = record::ColumnSource::key;
-    column.header = column.path_text;
-    column.path_text = "KEY " + sql::quote_string(column.header);
-    column.path.clear();
-    return column;
+    return std::ranges::count(source.primary_key, index) == 0 ? column : read_from_key(std::move(column));
 }
 
 bool is_key_column(const record::Column& column) {
@@ -59,6 +73,7 @@ Result<std::vector<record::Column>> columns_for(const record::Stream& source, co
                                                 const std::vector<sql::FlowItem>& first) {
     std::vector<int> order;
     for (const sql::FlowItem& item : first) {
+        if (item.name == sql::hidden_key_column) continue;
         order.push_back(source.schema.column(item.name));
         if (order.back() < 0) return refusal_at(query.stream_position, source.name, " has no column ", item.name);
     }
@@ -67,6 +82,9 @@ Result<std::vector<record::Column>> columns_for(const record::Stream& source, co
             (source.view || !sql::is_staging_name(source.schema.columns[static_cast<std::size_t>(c)].name)))
             order.push_back(c);
     std::vector<record::Column> columns;
+    if (hides_key(source))
+        columns.push_back(
+            read_from_key(sql::member_column(std::string(sql::hidden_key_column), record::ColumnType::text)));
     for (const int c : order) {
         const std::string& name = columns.emplace_back(column_for(source, c)).name;
         if (sql::is_hidden_column(name))
@@ -86,8 +104,8 @@ void retain_as_kept(sql::CreateStream& statement, const record::Stream& source) 
 }
 
 std::optional<std::string> window_column_of(const record::Stream& source) {
-    if (!source.view || (!source.view->has_windows && source.view->bucket_part < 0)) return std::nullopt;
-    const int column = source.primary_key.at(static_cast<std::size_t>(std::max(source.view->bucket_part, 0)));
+    const std::optional<std::size_t> part = window_part_of(source);
+    const int column = part ? source.primary_key.at(*part) : -1;
     if (column < 0) return std::nullopt;
     return source.schema.columns.at(static_cast<std::size_t>(column)).name;
 }
@@ -98,6 +116,7 @@ Result<record::StreamPtr> source_of_changes(const sql::CreateStream& statement, 
     record::StreamPtr source = TRY(find_rows_of(*statement.query, find));
     const std::vector<record::Column>& columns = statement.schema.columns;
     for (const record::Column& own : columns) {
+        if (own.name == sql::hidden_key_column) continue;
         const int index = source->schema.column(own.name);
         if (index < 0) return refusal_at(position, "its records have the column ", own.name);
         const record::Column given = column_for(*source, index);
@@ -107,10 +126,11 @@ Result<record::StreamPtr> source_of_changes(const sql::CreateStream& statement, 
         if (is_key_column(given) != is_key_column(own))
             return refusal_at(position, own.name, is_key_column(own) ? " is" : " is not", " in the key of its records");
     }
-    for (const int part : source->primary_key)
-        if (const std::string& name = source->schema.columns.at(static_cast<std::size_t>(part)).name;
-            statement.schema.column(name) < 0)
-            return refusal_at(position, name, " is not in the key of its records");
+    if (std::ranges::count_if(columns, is_key_column) !=
+            std::ranges::count_if(source->primary_key, [](int part) { return part >= 0; }) +
+                (hides_key(*source) ? 1 : 0) ||
+        hides_key(*source) != (statement.schema.column(sql::hidden_key_column) >= 0))
+        return refusal_at(position, "its records have another key");
     return source;
 }
 
@@ -138,7 +158,8 @@ Result<sql::CreateStream> settle_changes(sql::CreateStream statement, const sql:
     }
     query.items.clear();
     for (const record::Column& column : schema.columns)
-        query.items.push_back({column.name, false, {sql::quoted_name(column.name)}});
+        query.items.push_back(
+            {column.name, false, {column.name == sql::hidden_key_column ? "NULL" : sql::quoted_name(column.name)}});
     // A definition as the server shows it lists its columns, and has all its settings.
     const bool states_retention = !stated.columns.empty() && !statement.omitted.retain;
     if (states_retention || stated.may_have_tombstones()) {

@@ -31,6 +31,9 @@ constexpr std::string_view deleted_column = "_deleted";
 // The first and the last column of a table FROM TOPIC, which have the bytes of its records.
 constexpr std::string_view key_bytes_column = "key_bytes", value_bytes_column = "value_bytes";
 
+// The first column of a stream of changes whose source does not show its whole key: a keyed hash of that key.
+constexpr std::string_view hidden_key_column = "_row";
+
 struct Join {
     enum class Kind : std::uint8_t { inner, left, each } kind = Kind::inner;
     bool is_asof = false;

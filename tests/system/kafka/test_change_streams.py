@@ -44,7 +44,7 @@ class Fold:
         if row is None:
             self.rows.pop(record.key(), None)
         else:
-            assert key.items() <= row.items(), (key, row)
+            assert key.items() - {("_row", key.get("_row"))} <= row.items(), (key, row)
             self.rows[record.key()] = row
         return key, row
 
@@ -129,6 +129,9 @@ SOURCES = {
     "everything": "SELECT count(*) AS orders, max(ts) AS last FROM orders",
     "top": "SELECT customer, sum(n) AS n FROM orders GROUP BY customer ORDER BY 2 DESC, 1 LIMIT 2",
     "named": "SELECT t.customer, t.n, p.tier FROM totals t LEFT JOIN people p ON p.name = t.customer",
+    "pairs": "SELECT p.name, q.name AS other FROM people p FULL JOIN people q ON p.tier = q.tier + 1",
+    "united": "SELECT name FROM people UNION ALL SELECT customer FROM hours",
+    "largest": "SELECT customer, n FROM orders ORDER BY n DESC LIMIT 3",
     "tiers": "SELECT tier, count(*) AS people FROM people GROUP BY tier"}
 
 

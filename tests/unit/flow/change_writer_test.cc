@@ -55,7 +55,8 @@ struct ChangeRun {
     std::unique_ptr<stream::StateStore> state = stream::make_memory_store();
     stream::StateDrafts drafts{*state};
     std::int64_t end_offset = 0;
-    std::unique_ptr<ChangeWriter> writer = ChangeWriter::open({"c/"}, drafts, [this] { return end_offset; }).value();
+    std::unique_ptr<ChangeWriter> writer =
+        ChangeWriter::open({"c/"}, drafts, {}, [this] { return end_offset; }).value();
 };
 
 TEST_CASE("change writer: an entry gives exactly the rows that differ, also if all are told again") {

@@ -71,6 +71,7 @@ Status Applier::Flows::open_follower(View& view, FlowPlan& plan) {
         });
     } else if (flow_type(view.kind, plan) == FlowType::change_stream) {
         auto changes = TRY(ChangeWriter::open(timeline_options(view, changes_letter), self_.drafts_,
+                                              self_.options_.fingerprint_key,
                                               [&view] { return view.output->partition(0).end_offset(); }));
         view.changes = changes.get();
         view.deriver = std::move(changes);

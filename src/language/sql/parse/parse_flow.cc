@@ -486,7 +486,10 @@ Result<FlowQuery> parse_changes_of(Cursor& cursor, const CreateStream& stream) {
             "nothing follows CHANGES OF and its name: to filter the changes, create a derived stream over this one, "
             "and to change a setting, use ALTER STREAM");
     for (const record::Column& column : stream.schema.columns)
-        query.items.push_back({column.name, false, {quoted_name(column.name)}, query.stream_position});
+        query.items.push_back({column.name,
+                               false,
+                               {column.name == hidden_key_column ? "NULL" : quoted_name(column.name)},
+                               query.stream_position});
     return query;
 }
 

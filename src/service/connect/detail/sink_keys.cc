@@ -117,6 +117,12 @@ Status check_sink_key(const apply::Definitions& present, const Definition& sink)
     const record::StreamPtr stream = present.stream(sink.said.relation);
     CHECK(stream != nullptr);  // views and tables take no KEY
     TRY(check_tombstones(*stream, sink));
+    if (const apply::ViewPtr flow = present.flow(stream->name); flow && flow->type == apply::FlowType::change_stream)
+        for (const record::Column& column : stream->schema.columns)
+            if (!column.needs_value() && sql::find_named(sink.said.key, column.name) == nullptr)
+                return make_error(Errc::invalid_argument, "KEY: ", column.name, " also tells the rows of ",
+                                  stream->name,
+                                  " apart, so one row could replace or delete another. Add it to the KEY");
     TRY(check_derived_tombstones(present, stream));
     return check_partitions(present, stream, sink.said.key);
 }
