@@ -694,7 +694,8 @@ Status check_constants(const record::Schema& schema, const std::string& sql, Use
     const auto expression =
         std::make_unique<SqliteExpression>(schema, std::vector{sql}, use, ResultBounds(), semantics);
     TRY(expression->compile());
-    const record::OverflowScope uncounted(nullptr);  // these values are made up
+    record::Overflows made_up;
+    const record::OverflowScope counting(&made_up);
     // The last release checks the constants of an older SEMANTICS by its own limits.
     const Format limits_format = semantics >= since::long_expressions ? since::long_patterns : format_oldest;
     const FlowFormatScope limits_of(limits_format);
@@ -731,7 +732,13 @@ Status check_constants(const record::Schema& schema, const std::string& sql, Use
         if (failure.reason == Reason::bad_json_path && failure.subject.find(text) == std::string::npos)
             return refuse(failure.detail + ": a path begins with $, as in '$.a'", "");
     }
-    return semantics >= since::failing_constants_refused ? check_constant_parts(sql, use, semantics) : Status();
+    if (semantics < since::failing_constants_refused) return {};
+    TRY(check_constant_parts(sql, use, semantics));
+    if (made_up.texts == 0 || use != Use::again) return {};
+    return Error{Errc::invalid_argument,
+                 concat("it fails for every short text, because a function in a flow can then make at most ",
+                        again_bytes_max, " bytes. Make a shorter text, or do that in a query"),
+                 0, 0};
 }
 
 Result<std::string> constant_literal(const std::string& sql) {
