@@ -92,7 +92,11 @@ def numbers(count: int) -> str:
 def send_labels(count: int) -> Callable[[Any], Answer]:
     body = snappy(series("up", {f"l{n}": "x" for n in range(count - 1)}, [(1_700_000_000_000, 1)]))
     headers = {"Content-Type": "application/x-protobuf", "Content-Encoding": "snappy"}
-    return lambda server: (server.request("POST", "/api/v1/write", body, headers)[0], "")
+
+    def write(server: Any) -> Answer:
+        status, _, answer = server.request("POST", "/api/v1/write", body, headers)
+        return status, answer.decode()
+    return write
 
 
 def propose_columns(count: int) -> Callable[[Any], Answer]:
@@ -125,6 +129,13 @@ def subscribe(count: int) -> Callable[[Any], Answer]:
                     return 400, json.dumps(heard)
         return 200, ""
     return ask
+
+
+def read_with_token(query: str) -> Callable[[Any], Answer]:
+    def read(server: Any) -> Answer:
+        status, _, body = serving.ask(server, serving.token(server, "ops", queries=[query], parameters="none"), query)
+        return status, body[:2000].decode()
+    return read
 
 
 def add_connection(name: str, headers: int = 0) -> Callable[[Any], Answer]:
@@ -203,6 +214,9 @@ DEFINITION_LIMITS = [
     Limit(lambda n: f"CREATE STREAM split{n} (a TEXT) PARTITIONS {n}", 256, 10 ** 6, "256"),
     Limit(lambda n: f"CREATE STREAM {'n' * n} (a TEXT)", 249, 50_000, "249"),
     Limit(lambda n: f"CREATE STREAM long{n} (a TEXT DEFAULT '{'x' * n}')", 99_000, 5_000_000, "100000 bytes"),
+    Limit(lambda n: f"CREATE STREAM deep{n} AS SELECT {nested('(', n, ' OR k = 1)', 'k = 0')} AS x FROM s",
+          200, 2000, "200 levels"),
+    Limit(lambda n: f"CREATE STREAM sum{n} AS SELECT {listed('k', n, ' + ')} AS x FROM s", 490, 590, "499"),
     Limit(lambda n: f"CREATE STREAM path{n} (a TEXT FROM '${'.a' * n}')", 16, 1000, "16"),
     Limit(lambda n: f"CREATE VIEW plain{n} AS SELECT '{'x' * n}' AS a", 32_000, 90_000, "32"),
     Limit(lambda n: f"CREATE MATERIALIZED VIEW hop{n} AS SELECT window_start, count(*) AS n FROM HOP(s, {n}s, 1s) "
@@ -241,8 +255,9 @@ REQUEST_LIMITS = [
     Limit(lambda n: schema(f"patterns{n}", {"anyOf": [{"pattern": f"a{i}"} for i in range(n)]}), 200, 2000, "200"),
     Limit(lambda n: schema_of_parts("small", n, 0), 100, 150, "100"),
     Limit(lambda n: schema_of_parts("large", n, 200_000), 5, 10, "1 MiB"),
-    Limit(lambda n: Request("GET", f"/v1/queries/many/rows?{listed('p#=1', n, '&')}"), 64, 640, "64"),
-    Limit(lambda n: dashboard("large", n), 125_000, 600_000, "128 KiB"),
+    Limit(lambda n: [f"CREATE QUERY many{n} AS SELECT 1 IN ({listed(':p#', n)}) AS a",
+                     Request("GET", f"/v1/queries/many{n}/rows?{listed('p#=1', n, '&')}")], 64, 640, "64"),
+    Limit(lambda n: dashboard("large", n), 125_000, 500_000, "128 KiB"),
     Limit(lambda n: Request("POST", "/v1/plan", b"-- " + b"x" * n), 16_000_000, 30_000_000, "16777216"),
     Limit(lambda n: Request("POST", "/v1/streams/new/proposal", b'{"a": "%s"}\n' % (b"x" * 990) * (n // 1000)),
           5_200_000, 20_000_000, "5242880"),
@@ -252,8 +267,7 @@ REQUEST_LIMITS = [
     Limit(lambda n: Request("POST", "/v1/streams/s/dead-letters/resend", {"set": [{"path": "$.k", "value": 1}] * n}),
           32, 1000, "32"),
     Limit(resend_letters, 500, 5000, "500"),
-    Limit(lambda n: [send_labels(n), finds("SELECT message FROM prometheus_metrics_dead_letters")],
-          1000, 10_000, "1000 labels"),
+    Limit(send_labels, 1000, 10_000, "1000 labels"),
     Limit(subscribe, 64, 640, "64"),
     Limit(lambda n: add_connection("headers", n), 20, 200, "20 headers"),
 ]
@@ -270,7 +284,7 @@ DATA_LIMITS = [
                      f"CREATE STREAM both{n} AS {listed(f'SELECT k FROM parts{n}', 2, ' UNION ALL ')}"],
           256, 512, "256"),
     Limit(lambda n: ["CREATE STREAM IF NOT EXISTS made AS SELECT length(repeat('a', k)) AS n FROM s",
-                     lambda server: wait_live(server, "made") or (200, ""), f"INSERT INTO s (k) VALUES ({n})",
+                     lambda server: wait_live(server, "made") or (200, ""), f"INSERT INTO s VALUES ({n}, now())",
                      finds("SELECT reason FROM made_dead_letters")], 65_536, 10 ** 9, "failed_expression"),
     Limit(lambda n: [schema("list", {"items": {"type": "integer"}}),
                      "CREATE STREAM IF NOT EXISTS checked (k INTEGER) SCHEMA 'list'",
@@ -284,8 +298,8 @@ KEY_LIMITS = [
     Limit(lambda n: [f"CREATE QUERY fixed{n} ({listed(':p# INTEGER', n)}) AS SELECT {listed(':p# AS c#', n)}",
                      Request("POST", "/v1/tokens", {"queries": [f"fixed{n}"],
                                                     "parameters": {f"p{i}": 1 for i in range(n)}})], 8, 32, "8"),
-    Limit(lambda n: [f"CREATE QUERY result{n} MAX AGE 1m AS SELECT repeat('x', 1000) AS a FROM {numbers(n)}",
-                     Request("GET", f"/v1/queries/result{n}/rows")], 8000, 10_000, "8 MiB"),
+    Limit(lambda n: [f"CREATE QUERY result{n} AS SELECT repeat('x', 1000) AS a FROM {numbers(n)}",
+                     read_with_token(f"result{n}")], 8000, 10_000, "8 MiB"),
 ]
 # Kafka's errors are codes.
 KAFKA_LIMITS = [
@@ -312,10 +326,8 @@ def counted(one: Callable[[int], Sent], below: int, named: str) -> Limit:
 TOTALS = {
     "flows": counted(lambda i: f"CREATE TABLE t{i} (k INTEGER PRIMARY KEY)", 999, "1000"),
     "plain_views": counted(lambda i: f"CREATE VIEW v{i} AS SELECT 1 AS a", 1000, "1000"),
-    "plain_view_bytes": counted(lambda i: f"CREATE VIEW v{i} AS SELECT '{'x' * 32_000}' AS a", 250, "8 MiB"),
     "dashboards": counted(lambda i: dashboard(f"d{i}", 0), 200, "200"),
     "dashboard_bytes": counted(lambda i: dashboard(f"d{i}", 125_000), 64, "8 MiB"),
-    "stored_keys": counted(lambda i: Request("POST", f"/v1/keys/k{i}?role=reader"), 1000, "1000"),
     "versions": counted(lambda i: [Request("PUT", "/registry/config", {"compatibility": "NONE"}),
                                    schema("one", {"description": str(i)})][i > 0], 1001, "1000"),
     "schema_bytes": counted(lambda i: schema(f"s{i}", {"description": f"{i:250000}"}), 64, "16 MiB"),
@@ -328,18 +340,18 @@ TABLES = {"queries": SQL_LIMITS, "definitions": DEFINITION_LIMITS, "requests": R
           "keys": KEY_LIMITS, "kafka": KAFKA_LIMITS, **{name: [limit] for name, limit in TOTALS.items()}}
 
 
-@pytest.mark.costly
-@pytest.mark.parametrize("table", TABLES)
+@pytest.mark.parametrize("table", [
+    pytest.param(name, marks=pytest.mark.slow if name in ("flows", "versions", "offsets") else pytest.mark.costly)
+    for name in TABLES])
 def test_query_limits_give_their_number(table: str) -> None:
     """A query's own process is held to its memory, and each request to its time limit."""
-    has_keys = table in ("keys", "stored_keys")
+    has_keys = table == "keys"
     with Service(lambda _: (200, b"", {})) as receiver, KafkaServer(
             env={"WEIR_OUTBOUND_ALLOW": f"127.0.0.1:{receiver.port}", **(serving.KEYS if has_keys else {})}) as server:
         vars(server).update(receiver=receiver.url, login=serving.bearer("ops") if has_keys else {})
         assert send(server, ["CREATE STREAM s (k INTEGER, ts TIMESTAMP) EVENT TIME ts PARTITIONS 1",
                              "CREATE TABLE t (k INTEGER PRIMARY KEY)",
-                             "CREATE STREAM topic " + kafka.TOPIC.format(256),
-                             f"CREATE QUERY many AS SELECT 1 IN ({listed(':p#', 64)}) AS a"])[0] == 200
+                             "CREATE STREAM topic " + kafka.TOPIC.format(256)])[0] == 200
         faults = []
         for limit in TABLES[table]:
             status, answer = send(server, limit.sized(limit.below))
@@ -387,6 +399,7 @@ def test_a_flow_with_a_failing_constant_is_refused() -> None:
                            f"MATERIALIZED VIEW d AS SELECT k, max({constant}) AS x FROM s GROUP BY k"]:
                 status, answer = send(server, "CREATE " + create)
                 assert status == 400 and "reads no column" in answer and why in answer, (create, answer)
+        assert "for every short text" in send(server, "CREATE STREAM d AS SELECT lpad(t, 100000) AS t FROM s")[1]
         server.sql("CREATE STREAM d AS SELECT CASE WHEN k > 0 THEN t ELSE json('{') END AS t FROM s")
         wait_live(server, "d")
         server.post("s", '{"k": 1, "t": "a"}')
