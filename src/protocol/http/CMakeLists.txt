@@ -9,6 +9,6 @@ room(http LEVEL 12
           live/live_text.cc live/web_socket.cc live/stream_feed.cc live/tails.cc live/tails_serve.cc live/token_tails.cc live/view_feed.cc
           routes/connections_route.cc routes/search_route.cc
   DECODERS cloud_event.cc ingest_plan.cc json_object.cc live/live_request.cc media_type.cc parser.cc routes.cc sql_request.cc live/ws_frame.cc
-  USES base obs os tls net record schemas parquet dialect syntax binder sql log store stream definitions query consensus replica shard cluster auth
+  USES base obs os tls net record schemas parquet dialect syntax binder sql log store stream definitions planner query consensus replica shard cluster auth
        catalog feed intake statement login page
   LIBS beast json)

@@ -109,7 +109,7 @@ def test_a_tail_of_a_stream_has_only_the_customers_events():
         visits(server, (8, "{"), (7, '"b"'))
         assert sorted(event["page"] for event in everything.values(3)) == ['"a"', '"b"', '"b"']
         assert [event["org"] for event in some.values(2)] == [7, 7]
-        assert status_of(server, secret, path + "where=org+IN+plans") == 403
+        assert "only a list" in refusal(server.request("GET", path + "where=org+IN+plans", None, bearer(secret)))[1]
         assert status_of(server, secret, path + "where=org+IN+(7,8)") == 200
         for target in "/v1/views/plans/tail", "/v1/streams/plans/tail":
             assert status_of(server, secret, target) == 403

@@ -3,9 +3,11 @@
 #include "base/check.h"
 #include "definitions/customer_access.h"
 #include "os/hmac.h"
+#include "planner/table_key.h"
 #include "stream/row_key.h"
 
 #include <algorithm>
+#include <deque>
 #include <vector>
 
 namespace weir::http {
@@ -50,6 +52,7 @@ Result<FollowedRows> FollowedRows::of(const std::shared_ptr<const catalog::Catal
                           access ? access->why : "it, or what it reads, needs the clause PER CUSTOMER (column)");
     FollowedRows rows;
     rows.scope_ = scope;
+    if (!relation->view) rows.table_ = relation;
     if (access->kind == apply::CustomerAccess::Kind::per_customer) rows.column_ = access->column;
     if (topic == Topic::view && !rows.column_.empty())
         rows.of_key_ = TRY(filter_of_key(*relation, rows.column_, scope));
@@ -62,9 +65,11 @@ Result<FollowedRows> FollowedRows::of(const std::shared_ptr<const catalog::Catal
 bool FollowedRows::owns(std::string_view key) const {
     if (!of_key_) return true;
     std::vector<store::Value> values;
-    std::vector<std::string> scratch;
-    return stream::row_key_values(key, values, scratch) && of_key_->column < values.size() &&
-           of_key_->keeps(values[of_key_->column]);
+    std::deque<std::string> table_texts;
+    std::vector<std::string> view_texts;
+    const bool is_key = table_ != nullptr ? apply::table_key_values(*table_, key, values, table_texts)
+                                          : stream::row_key_values(key, values, view_texts);
+    return is_key && of_key_->column < values.size() && of_key_->keeps(values[of_key_->column]);
 }
 
 std::string FollowedRows::shown_key(std::string_view key) const {

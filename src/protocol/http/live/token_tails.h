@@ -35,6 +35,7 @@ class FollowedRows {
     sql::StreamScope scope_;
     std::string column_;                           // "": all customers may see every row
     std::optional<query::CustomerFilter> of_key_;  // its `column` is a place among the key's values
+    record::StreamPtr table_;                      // null for a view, whose keys have another form
     std::string secret_;
 };
 
