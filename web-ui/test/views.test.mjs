@@ -103,7 +103,7 @@ test("New view offers unique values, and a view shows their sketch as a count", 
   await page.getByRole("heading", { name: "visits_totals", level: 1 }).waitFor();
   await page.getByRole("columnheader", { name: "unique_who (unique count)" }).waitFor();
   await page.getByRole("table").getByRole("cell", { name: "23", exact: true }).nth(3).waitFor();
-  await page.goto(`${node.url}/views/visits_totals/chart?chart=number`);
+  await page.goto(`${node.url}/v/visits_totals/chart?chart=number`);
   await page.locator(".builder-chart").getByText("29", { exact: true }).waitFor();
   assert.match(await page.locator(".builder-sql pre").textContent(), /hll_count\(hll_merge\(unique_who\)\)/);
   noFaults(page);

@@ -164,7 +164,7 @@ export function titleOf({ stream, counted = stream, metric, measures, filter = "
         ? counted
         : m.how === "share"
           ? `share of ${share?.words || "all events"}`
-          : `${m.how}${m.of && (of.size > 1 || i === measures.length - 1) ? ` of ${m.of.name}` : ""}`,
+          : `${m.of?.isSketch ? "count" : m.how}${m.of && (of.size > 1 || i === measures.length - 1) ? ` of ${m.of.name}` : ""}`,
     )
     .join(", ");
   const quantile = metric?.quantile === undefined ? "" : `, quantile ${metric.quantile}`;
