@@ -65,6 +65,15 @@ SELECT (SELECT hll_merge(us) FROM days) = (SELECT hll(u) FROM s) AS is_same;
 --> is_same
 --> true
 
+-- Equal values count once, whatever their types.
+SELECT hll_count(hll_merge(k)) AS n FROM (SELECT hll(7) AS k UNION ALL SELECT hll(7.0)
+  UNION ALL SELECT hll(CAST('7.00' AS DECIMAL)) UNION ALL SELECT hll(2.5) UNION ALL SELECT hll(CAST('2.50' AS DECIMAL)));
+--> n
+--> 2
+SELECT hll(ts) = hll(CAST(ts AS TIMESTAMP(6))) AS is_same FROM s;
+--> is_same
+--> true
+
 SELECT window_start, hll_count(hll_merge(us) OVER (ORDER BY window_start, g ROWS 1 PRECEDING)) AS moving,
   hll_count(hll_merge(us) OVER (ORDER BY window_start, g)) AS so_far,
   hll_count(hll(g) FILTER (WHERE exact > 0) OVER (ORDER BY window_start, g ROWS 1 PRECEDING)) AS gs

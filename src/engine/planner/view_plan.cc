@@ -322,16 +322,18 @@ Result<ViewPlan> plan_view(const record::Stream& stream, const sql::CreateView& 
         if (item.aggregate != sql::AggregateKind::count_star)
             aggregate.input = TRY(
                 input_of(item.argument_sql, item.places, type, is_distinct ? sql::Role::distinct : sql::Role::value));
-        if (is_distinct && statement.semantics >= since::json_by_value)
-            by_value(aggregate.input,
-                     TRY(flow.bind({item.argument_sql, item.places}, shape, sql::Role::distinct)).type);
+        std::string told;
+        if (is_distinct && statement.semantics >= since::json_by_value) {
+            told = TRY(flow.bind({item.argument_sql, item.places}, shape, sql::Role::distinct)).type;
+            by_value(aggregate.input, told);
+        }
         const bool is_last = item.aggregate == sql::AggregateKind::last;
         const bool has_order = (is_last || item.aggregate == sql::AggregateKind::first) && !item.second_sql.empty();
         bool has_by =
             has_order || item.aggregate == sql::AggregateKind::arg_max || item.aggregate == sql::AggregateKind::arg_min;
         std::string by_type;
         if (has_by) aggregate.by = TRY(input_of(item.second_sql, item.second_places, by_type));
-        const std::string told = is_distinct ? "" : told_type(item.argument_sql);
+        if (!is_distinct) told = told_type(item.argument_sql);
         const sql::AggregateArguments taken = sql::aggregate_arguments(
             item.aggregate, told, has_by ? told_type(item.second_sql) : "", statement.semantics);
         if (!taken.order.empty()) {  // the operator then keeps the value of the least or greatest key

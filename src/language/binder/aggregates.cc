@@ -63,6 +63,9 @@ AggregateArguments aggregate_arguments(AggregateKind kind, std::string_view valu
         return {.order = sort_function(value_type, semantics).empty() ? "" : "weir_json_key"};
     const bool sums = kind == sum || kind == avg;
     if (kind == hll_merge) return {.convert = "weir_sketch"};
+    // Sketches of different columns are merged, so equal values need one hash, however their types hold them.
+    if (kind == hll && is_decimal_type(value_type)) return {.convert = "weir_hll_decimal"};
+    if (kind == hll && value_type == record::microseconds_type) return {.convert = "weir_hll_us"};
     if (!sums && !is_statistic(kind)) return {};
     if (sums && value_type == "TIME" && semantics >= since::time_of_day) return {.convert = "weir_since_midnight"};
     if (cuts_microseconds(kind, value_type)) return {.convert = "weir_us_floor"};

@@ -385,6 +385,8 @@ constexpr Function all[] = {
     {"weir_series", of(value), to_integer, never},
     {"weir_once", many(1, of(value)), to_any, never, "", "", Kind::table},
     {"weir_sketch", of(value), to_blob, since_12},
+    {"weir_hll_decimal", of(key), to_any, since_12},
+    {"weir_hll_us", of(key), to_any, since_12},
     {"weir_moving_hll", of(value), to_blob, never, "", "", aggregate},
     {"weir_moving_hll_merge", of(value), to_blob, never, "", "", aggregate},
     {"weir_only", of(value), to_first, never, "", "", aggregate},

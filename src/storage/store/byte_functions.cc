@@ -1,8 +1,11 @@
-// PostgreSQL's md5(), sha256() and encode(), and inet() (SEMANTICS 4). Text counts as its UTF-8. The hashes are
-// libmd's, because OpenSSL reads files when it is first used, and a query's process may not.
+// PostgreSQL's md5(), sha256() and encode(), and inet() (SEMANTICS 4), and the scalar functions of sketches (hll.h).
+// Text counts as its UTF-8. The hashes are libmd's, because OpenSSL reads files when it is first used, and a query's
+// process may not.
 #include "base/ascii.h"
 #include "base/encodings.h"
+#include "base/reason.h"
 #include "base/wire.h"
+#include "record/exact_number.h"
 #include "store/detail/function_table.h"
 #include "store/functions.h"
 #include "store/hll.h"
@@ -96,6 +99,20 @@ void checked_sketch(sqlite3_context* context, int, sqlite3_value** arguments) {
     if (const Value value = value_of(arguments[0]); check_sketch(context, value)) set_result(context, value);
 }
 
+// These two give hll() the INTEGER, REAL or TIMESTAMP that equals their argument. Any other value stays distinct.
+void decimal_to_hash(sqlite3_context* context, int, sqlite3_value** arguments) {
+    const Value held = value_of(arguments[0]);
+    const std::optional<record::ExactNumber> number = record::ExactNumber::of_held(held.text);
+    if (const auto whole = number ? number->integer() : std::nullopt) return set_result(context, Value::of(*whole));
+    set_result(context, number && number->survives_as_real() ? Value::of(number->real()) : held);
+}
+
+void microseconds_to_hash(sqlite3_context* context, int count, sqlite3_value** arguments) {
+    if (has_null(count, arguments)) return;
+    const std::int64_t us = sqlite3_value_int64(arguments[0]);
+    set_result(context, us % 1000 == 0 ? Value::of(us / 1000) : Value::of_blob(bytes_of(lei64(us))));
+}
+
 void count_sketch(sqlite3_context* context, int, sqlite3_value** arguments) {
     if (const Value value = value_of(arguments[0]); check_sketch(context, value))
         sqlite3_result_int64(context, count_of_hll(value.text));
@@ -104,7 +121,10 @@ void count_sketch(sqlite3_context* context, int, sqlite3_value** arguments) {
 }  // namespace
 
 Status register_hll_functions(sqlite3* db) {
-    constexpr ScalarFunction functions[] = {{"hll_count", 1, count_sketch}, {"weir_sketch", 1, checked_sketch}};
+    constexpr ScalarFunction functions[] = {{"hll_count", 1, count_sketch},
+                                            {"weir_sketch", 1, checked_sketch},
+                                            {"weir_hll_decimal", 1, decimal_to_hash},
+                                            {"weir_hll_us", 1, microseconds_to_hash}};
     return register_scalars(db, functions);
 }
 

@@ -159,10 +159,11 @@ class Conversions {
                                  "a sketch counts values exactly as they are, so COLLATE cannot apply: use lower(x)");
             group_by_value(typed_, value);
             group_members(typed_, value);
-        } else if (!value.calls({"weir_sketch"})) {
-            const AggregateArguments taken = aggregate_arguments(AggregateKind::hll_merge, {}, {}, typed_.semantics());
-            typed_.apply(value, concat(taken.convert, "($1)"), of::blob);
         }
+        const AggregateKind kind = node.text == "hll" ? AggregateKind::hll : AggregateKind::hll_merge;
+        const std::string_view convert = aggregate_arguments(kind, name_of(value.type), {}, typed_.semantics()).convert;
+        if (!convert.empty() && !value.calls({convert}))
+            typed_.apply(value, concat(convert, "($1)"), kind == AggregateKind::hll ? of::number : of::blob);
         if (node.written == nullptr || node.written->over == nullptr || node.written->is_distinct) return;
         Node* moving = typed_.call("weir_moving_" + node.text, node, node.args);
         moving->tail = node.tail;
