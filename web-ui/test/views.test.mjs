@@ -106,6 +106,11 @@ test("New view offers unique values, and a view shows their sketch as a count", 
   await page.goto(`${node.url}/v/visits_totals/chart?chart=number`);
   await page.locator(".builder-chart").getByText("29", { exact: true }).waitFor();
   assert.match(await page.locator(".builder-sql pre").textContent(), /hll_count\(hll_merge\(unique_who\)\)/);
+  await node.sql("CREATE MATERIALIZED VIEW visits_1h AS SELECT bucket(window_start, '1h') AS hour, hll_merge(unique_who) AS people FROM visits_totals GROUP BY hour KEEP FOREVER");
+  await page.goto(`${node.url}/v/visits_1h`);
+  await page.getByRole("cell", { name: "29", exact: true }).waitFor();
+  await page.getByRole("link", { name: "Chart", exact: true }).click();
+  await page.locator(".builder-chart").getByText("29", { exact: true }).first().waitFor();
   noFaults(page);
   await page.context().close();
 });

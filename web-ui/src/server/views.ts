@@ -184,7 +184,8 @@ export interface Definition {
   lateness: string;
   size: string;
   withholds: boolean; // EMIT FINAL: an open window has no rows yet
-  measures: Map<string, string>; // column -> what combines its values across keys: sum, min, max, hll_merge; or "", if nothing does
+  measures: Map<string, string>; // column -> what combines its values across keys: sum, min, max; or "", if nothing does
+  sketches: Set<string>; // the columns of hll() and hll_merge()
   primaryKey?: string[]; // of a table
 }
 // The items of the SELECT list: up to the FROM that stands outside of parentheses and quotes.
@@ -204,28 +205,38 @@ function selected(statement: string): string[] {
 }
 const unquoted = (name: string) => name.replace(/^"|"$/g, "").replaceAll('""', '"');
 export const isKey = (d: Definition, column: string) =>
-  d.primaryKey?.includes(column) ?? (!d.measures.has(column) && !/^window_(start|end)$/.test(column));
-export const isSketch = (d: Definition, column: string) => d.measures.get(column) === "hll_merge";
+  d.primaryKey?.includes(column) ?? (!d.measures.has(column) && !d.sketches.has(column) && !/^window_(start|end)$/.test(column));
 const aggregate =
   /\b(count|sum|total|min|max|avg|first|last|approx_\w+|arg_?m(?:in|ax)|m(?:in|ax)_by|(?:first|last)_value|var\w*|stddev\w*|hll|hll_merge|uniq\w*)\s*\(/i;
+// `outer` is the expression without its parentheses and what is in them.
+function aliasedItems(statement: string) {
+  return selected(statement).map((item) => {
+    const [, expression = "", name = ""] = /^\s*([^]*?)\s+AS\s+("(?:[^"]|"")+"|\w+)\s*$/i.exec(item) ?? [];
+    let outer = expression;
+    while (/\([^()]*\)/.test(outer)) outer = outer.replace(/\([^()]*\)/g, "");
+    return { name: unquoted(name), expression, outer };
+  });
+}
 export function readDefinition(lines: string[]): Definition {
   const stored = lines.find((l) => /^CREATE\s/i.test(l)) ?? "";
   const measures = new Map<string, string>();
-  for (const item of selected(stored)) {
-    const [, expression = "", name = ""] = /^\s*([^]*?)\s+AS\s+("(?:[^"]|"")+"|\w+)\s*$/i.exec(item) ?? [];
+  // A rollup has its query in parentheses.
+  const sketches = aliasedItems(stored.replace(/\bAS \(SELECT\b/i, "AS SELECT")).filter(
+    ({ expression, outer }) => expression.includes("(") && /^hll(_merge)?(\s+FILTER)?\s*$/i.test(outer),
+  );
+  for (const { name, expression, outer } of aliasedItems(stored)) {
     if (!aggregate.test(expression)) continue;
-    let outer = expression;
-    while (/\([^()]*\)/.test(outer)) outer = outer.replace(/\([^()]*\)/g, "");
     const alone = /\bDISTINCT\b/i.test(expression)
       ? ""
-      : (/^(count|sum|total|min|max|hll|hll_merge)(\s+FILTER\s*)?$/i.exec(outer)?.[1]?.toLowerCase() ?? "");
-    measures.set(unquoted(name), alone === "count" || alone === "total" ? "sum" : alone === "hll" ? "hll_merge" : alone);
+      : (/^(count|sum|total|min|max)(\s+FILTER\s*)?$/i.exec(outer)?.[1]?.toLowerCase() ?? "");
+    measures.set(name, alone === "count" || alone === "total" ? "sum" : alone);
   }
   return {
     lines: lines.filter((l) => l !== stored),
     warnings: lines.flatMap((l) => /^warning: ([^]*)/.exec(l)?.[1] ?? []),
     statement: shownStatement(stored),
     measures,
+    sketches: new Set(sketches.map(({ name }) => name)),
     primaryKey: /^CREATE TABLE\b[^]*?\bPRIMARY KEY \(((?:"[^"]*"|[^")])*)\)/
       .exec(stored)?.[1]
       ?.match(/"(?:[^"]|"")+"|[^\s,]+/g)

@@ -11,7 +11,7 @@ import { waysOf } from "../builder/statement.ts";
 import { formOfAddress } from "../dashboard/origin.ts";
 import { agedSql, ageFor, askedAge, isNarrowed, narrow, narrowedSql, setAge, timeNow, timesNow, zoneOfDays } from "../events/scope.ts";
 import { ident, sql, useResource } from "../server/api.ts";
-import { type Definition, hasFixedWindows, isKey, isSketch, serverNow, type Standing } from "../server/views.ts";
+import { type Definition, hasFixedWindows, isKey, serverNow, type Standing } from "../server/views.ts";
 import { Pick } from "../ui/choice.tsx";
 import { Shown } from "../ui/states.tsx";
 import { ranges, TimeRange } from "../ui/time-range.tsx";
@@ -37,7 +37,7 @@ async function find(name: string, wanted: string, signal: AbortSignal) {
 }
 
 function offersOf(columns: Column[], d: Definition): Offered {
-  const all = columns.map((c) => ({ ...c, sql: ident(c.name), isDeclared: true, isSketch: isSketch(d, c.name) }));
+  const all = columns.map((c) => ({ ...c, sql: ident(c.name), isDeclared: true, isSketch: d.sketches.has(c.name) }));
   const numbers = all.filter((c) =>
     d.measures.size > 0 ? d.measures.has(c.name) && /^(INTEGER|REAL|)$/.test(c.type) : /^(INTEGER|REAL)$/.test(c.type),
   );
@@ -90,7 +90,7 @@ function Loaded(props: Props & Awaited<ReturnType<typeof find>> & { changes: Pro
   const choices = choicesOf(
     offers,
     {
-      measure: y ? `${isSketch(d, y) ? "distinct" : d.measures.get(y) || "max"}:${y}` : "events",
+      measure: y ? `${d.sketches.has(y) ? "distinct" : d.measures.get(y) || "max"}:${y}` : "events",
       chart: !hasWindows || asked("show") === "total" ? total : "",
     },
     !time ? ["columns", "line"] : overlaps ? ["bars", "number"] : [],

@@ -10,7 +10,7 @@ import { Link, query, setQuery, windowPath } from "../base/router.tsx";
 import { ident, quote, tokens, useResource } from "../server/api.ts";
 import { linkState, listen } from "../server/live.ts";
 import { may } from "../server/me.ts";
-import { type Definition, hasFixedWindows, isKey, isSketch, type Standing } from "../server/views.ts";
+import { type Definition, hasFixedWindows, isKey, type Standing } from "../server/views.ts";
 import { calendarsOf } from "../sql/shape.ts";
 import { Icon } from "../ui/icons.tsx";
 import { Empty, Shown } from "../ui/states.tsx";
@@ -33,9 +33,9 @@ const pageNow = () => Math.max(1, Number(query.value.get("page")) || 1);
 
 // The bytes of a sketch say nothing, so the table shows its count.
 async function itemsOf(name: string, d: Definition, signal: AbortSignal) {
-  if (![...d.measures.keys()].some((column) => isSketch(d, column))) return "*";
+  if (d.sketches.size === 0) return "*";
   const { columns } = await tokens(`SELECT * FROM ${ident(name)} LIMIT 0`, { signal });
-  return columns.map((c) => (isSketch(d, c.name) ? `hll_count(${ident(c.name)}) AS ${ident(c.name)}` : ident(c.name))).join(", ");
+  return columns.map((c) => (d.sketches.has(c.name) ? `hll_count(${ident(c.name)}) AS ${ident(c.name)}` : ident(c.name))).join(", ");
 }
 
 export function Rows({ s, d }: { s: Standing; d: Definition }) {
@@ -255,7 +255,7 @@ function RowTable({
                 {c.name}
                 {c.type === "TIMESTAMP" && !calendars[i] && ` (${f.zoneName()})`}
                 {isKey(d, c.name) && <span class="dim"> (key)</span>}
-                {isSketch(d, c.name) && <span class="dim"> (unique count)</span>}
+                {d.sketches.has(c.name) && <span class="dim"> (unique count)</span>}
               </th>
             ))}
           </tr>
