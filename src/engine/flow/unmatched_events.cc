@@ -146,13 +146,17 @@ Status UnmatchedEvents::for_each(const OnEvent& on_event) {
     });
 }
 
-Result<std::vector<UnmatchedEvent>> UnmatchedEvents::take_if(
-    const std::function<bool(const UnmatchedEvent&)>& is_taken) {
-    std::vector<UnmatchedEvent> taken;
+Result<std::vector<UnmatchedEvent>> UnmatchedEvents::select(const IsWanted& is_wanted) {
+    std::vector<UnmatchedEvent> found;
     TRY(for_each([&](UnmatchedEvent&& event) {
-        if (is_taken(event)) taken.push_back(std::move(event));
+        if (is_wanted(event)) found.push_back(std::move(event));
         return true;
     }));
+    return found;
+}
+
+Result<std::vector<UnmatchedEvent>> UnmatchedEvents::take_if(const IsWanted& is_wanted) {
+    std::vector<UnmatchedEvent> taken = TRY(select(is_wanted));
     for (const UnmatchedEvent& event : taken)
         TRY(erase(event));
     return taken;
@@ -177,7 +181,7 @@ Status UnmatchedEvents::inherit(UnmatchedEvents& old, std::int64_t before_ms) {
     const auto is_inherited = [before_ms](const UnmatchedEvent& event) { return event.event_time_ms < before_ms; };
     TRY(take_if(is_inherited));
     TRY(set_given_up(before_ms == INT64_MAX ? old.given_up_ : std::max(given_up_, old.given_up_)));
-    for (const UnmatchedEvent& event : TRY(old.take_if(is_inherited)))
+    for (const UnmatchedEvent& event : TRY(old.select(is_inherited)))
         TRY(keep(event));
     return {};
 }

@@ -72,10 +72,12 @@ class UnmatchedEvents {
 
   private:
     using OnEvent = std::function<bool(UnmatchedEvent&& event)>;  // false: stop
+    using IsWanted = std::function<bool(const UnmatchedEvent& event)>;
 
     explicit UnmatchedEvents(stream::StateDrafts& drafts) : drafts_(drafts) {}
     Status for_each(const OnEvent& on_event);
-    Result<std::vector<UnmatchedEvent>> take_if(const std::function<bool(const UnmatchedEvent&)>& is_taken);
+    Result<std::vector<UnmatchedEvent>> select(const IsWanted& is_wanted);
+    Result<std::vector<UnmatchedEvent>> take_if(const IsWanted& is_wanted);
     Status erase(const UnmatchedEvent& event);
     Status set_given_up(std::uint64_t count);
 

@@ -8,6 +8,7 @@ from typing import Any
 import pytest
 
 from laws.corrections import BY_K, RESULTS, STREAMS, TABLE, History
+from laws.late_partners import LatePartners
 from support.calendars import Calendar
 from support.deletions import check_doctor
 from support.harness import Server, wait_for
@@ -94,6 +95,31 @@ def test_corrections_reach_a_postgresql_sink_through_kills_of_the_leader() -> No
             check()
             step()
             check()
+        for asked[0] in cluster.nodes:
+            history.check()
+        history.check_erased(cluster.nodes)
+
+
+@pytest.mark.costly
+def test_flows_equal_a_model_with_late_partners_through_kills_of_the_leader() -> None:
+    with Cluster() as cluster:
+        cluster.start()
+        asked = [cluster.roles()[1]]
+        history = LatePartners(SEED, lambda: asked[0])
+        history.send()
+        for clause in history.rng.sample(["WAIT 1h", ""], 2):
+            history.add_joiner(clause)
+        for kind in TABLE, *history.rng.sample(RESULTS, 3):
+            history.add_flow(kind)
+        for deletion in history.rng.sample([history.rebuild, history.erase, history.keep_results], 3):
+            for step in history.send, deletion, history.add_partner:
+                step()
+                history.check()
+            if deletion != history.keep_results:
+                leader, asked[0], _ = cluster.roles()
+                leader.kill()
+                cluster.start()
+        assert history.tally["late partners"] >= 4, history.tally
         for asked[0] in cluster.nodes:
             history.check()
         history.check_erased(cluster.nodes)
