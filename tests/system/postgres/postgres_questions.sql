@@ -265,11 +265,11 @@ SELECT '{"gr\u00fcn": true}'::jsonb ->> 'grün';
 -- Differs: `\w` and classes such as `[[:alpha:]]` know only ASCII
 SELECT 'ü' COLLATE "C.utf8" ~ '[[:alnum:]]';
 
--- Differs: `0.1 + 0.2` is not exactly `0.3`
-SELECT 0.1 + 0.2 = 0.3;
-
 -- Differs: `'26 hours'` is one day and two hours
 SELECT extract(day FROM INTERVAL '26 hours');
+
+SELECT ceil(q * 1.1), floor(q * 0.57), (q * 1.15)::int, q * 0.1 > 0.3, q * -0.07, q / 0.3, q % 0.7, (q * 1.10)::text, 0.1
+  + 0.2 = 0.3 FROM (VALUES (50), (100), (3)) v (q);
 
 SELECT x::float8::int, x::real::bigint, round(x::float8) + 1, x::int, round(x), (x::float8 + 1e15)::bigint FROM (VALUES
   (2.5), (3.5), (0.5), (-0.5), (-1.5), (-2.5), (2.51), (NULL)) v (x);

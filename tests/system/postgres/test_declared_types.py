@@ -30,7 +30,7 @@ def test_declared_types_of_a_stream_and_a_mirror_give_the_results_of_postgres() 
         with connect(server.postgres) as ours, driver().connect(postgres.address, autocommit=True) as theirs:
             ours.execute(f"SET TimeZone = 'America/New_York'; CREATE STREAM e ({COLUMNS}); INSERT INTO e VALUES {ROWS}")
             for session in ours, theirs:
-                session.execute("SET TimeZone = 'Asia/Tokyo'")
+                session.execute("SET TimeZone = 'Asia/Tokyo'; SET DateStyle = ISO")
             for query in QUERIES:
                 for relation in "e", "s_a":
                     assert rows(ours, query.format(relation)) == rows(theirs, query.format("s.a")), (query, relation)
@@ -59,6 +59,14 @@ def test_declared_types_leave_instants_and_stored_columns_as_they_are() -> None:
         assert types_of(server, "new") == ["INTEGER BITS 32", "TIMESTAMP", "TIMESTAMP LOCAL", "TIMESTAMP", "TIMESTAMP",
                                            "INTEGER BITS 32", "TIMESTAMP(6) LOCAL"]
         assert types_of(server, "old") == ["INTEGER", "TIMESTAMP", "TIMESTAMP(6)", "TIMESTAMP", "TIMESTAMP"]
+
+
+def test_a_flow_of_the_port_makes_times_and_multiplies_exactly() -> None:
+    query = "SELECT make_timestamp(2026, 3, 1, 1, 0, n / 20.0)::text t, ceil(n * 1.1)::int up FROM s"
+    with PostgresServer() as server, connect(server.postgres) as session:
+        session.execute(f"CREATE STREAM s (n int); INSERT INTO s VALUES (50); CREATE STREAM d AS {query}")
+        for asked in query, "TABLE d":
+            becomes(lambda asked=asked: rows(session, asked), [("2026-03-01 01:00:02.5", 55)], asked)
 
 
 def test_declared_types_of_a_derived_stream_hold_for_a_choice_of_numbers() -> None:

@@ -49,7 +49,8 @@ def test_member_groups_of_views_equal_their_queries() -> None:
                 send(server, relation, [{"id": n, "j": {"u": chance.choice(VALUES), "v": chance.choice((1, "1"))},
                                          "ts": START + n * 200_000} for n in ids])
             if step == 3:
-                server.restart()
+                server.stop()
+                server.start()
             if step > 4:
                 server.sql(f"DELETE FROM s WHERE id % 7 = {step - 5} REBUILD")
                 server.sql(f"DELETE FROM t WHERE id % 4 = {step - 5}")
@@ -68,7 +69,7 @@ def test_member_groups_keep_the_spelling_of_their_first_event() -> None:
         create(server, "counted", f"SELECT id, count(*) OVER (PARTITION BY {U} ORDER BY ts) AS n FROM s LATENESS 1s",
                "STREAM")
         send(server, "s", events_of("9", 9, 7, "7", "12", "09", 9.0))
-        server.sql("FLUSH STREAM s")
+        server.sql("FLUSH counted")
         settled(server)
         for query in OVER_STREAM[0], "SELECT * FROM totals", "SELECT * FROM visits":
             assert sorted(server.sql(query), key=str) == [["09", 1], ["12", 1], ["9", 3], [7, 2]], query

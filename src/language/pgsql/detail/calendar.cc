@@ -315,21 +315,27 @@ std::optional<Value> Translator::calendar_call(const Expr& expr, Values& args, S
         Type gives;
     };
     constexpr Maker makers[] = {{"make_date", "%04d-%02d-%02d", Type::date},
-                                {"make_time", "2000-01-01 %02d:%02d:%09.6f", Type::time},
-                                {"make_timestamp", "%04d-%02d-%02d %02d:%02d:%09.6f", Type::timestamp},
-                                {"make_timestamptz", "%04d-%02d-%02d %02d:%02d:%09.6f", Type::timestamptz}};
+                                {"make_time", "2000-01-01 %02d:%02d:%02d.%06d", Type::time},
+                                {"make_timestamp", "%04d-%02d-%02d %02d:%02d:%02d.%06d", Type::timestamp},
+                                {"make_timestamptz", "%04d-%02d-%02d %02d:%02d:%02d.%06d", Type::timestamptz}};
     const Maker* maker = std::ranges::find(makers, name, &Maker::name);
     if (maker == std::end(makers)) return std::nullopt;
-    const auto count = static_cast<std::size_t>(std::ranges::count(maker->format, '%'));
+    const bool has_seconds = maker->gives != Type::date;
+    const auto count = static_cast<std::size_t>(std::ranges::count(maker->format, '%')) - (has_seconds ? 1 : 0);
     std::optional<Value> zone;
     if (maker->gives == Type::timestamptz && args.size() == count + 1) zone = coerce(args[count], Type::text);
     if (args.size() != count + (zone ? 1 : 0)) return std::nullopt;
     args.resize(count);
     for (Value& arg : args)
-        arg = coerce(arg, &arg == &args.back() && maker->gives != Type::date ? Type::float8 : Type::int4);
+        arg = coerce(arg, &arg == &args.back() && has_seconds ? Type::float8 : Type::int4);
+    const std::string sum = joined(args, " + ");
+    // A flow cannot print a REAL with %f.
+    if (has_seconds)
+        args.back().sql =
+            fill("$1 / 1000000, $1 % 1000000", {"CAST(round(" + args.back().sql + " * 1000000) AS INTEGER)"});
     const bool is_local = view_ && maker->gives != Type::timestamptz && maker->gives != Type::date;
     Value shown = made(fill("TRY_CAST(CASE WHEN $1 IS NOT NULL THEN printf('$2$4', $3) END AS TIMESTAMPTZ)",
-                            {joined(args, " + "), maker->format, joined(args), is_local ? "Z" : ""}),
+                            {sum, maker->format, joined(args), is_local ? "Z" : ""}),
                        Type::timestamp);
     if (is_local) shown = timestamp_at("weir_local(" + shown.sql + ", 'UTC')");
     if (!zone) return convert(shown, maker->gives);

@@ -64,6 +64,22 @@ bool concatenates_jsonb(const Value& left, const Value& right) {
     return record::is_json(text) && (text[first] == '{' || text[first] == '[');
 }
 
+// Our engine computes with a literal as a double, unless it meets a DECIMAL. That is faster, and loses nothing of a
+// literal such as 100.0 or 2.5. Any other becomes a DECIMAL, so that 50 * 1.1 is not above 55.
+void make_exact(Value& number) {
+    constexpr std::size_t places_max = 18;
+    const std::string text = number.constant.value_or("");
+    const std::size_t point = text.find('.');
+    if (point == std::string::npos || text.size() - point - 1 > places_max || point > places_max) return;
+    // A fraction is binary if its digits are a multiple of 5 to the power of their count.
+    const std::string_view places = std::string_view(text).substr(point + 1);
+    std::uint64_t fives = 1;
+    for (std::size_t i = 0; i < places.size(); ++i)
+        fives *= 5;
+    if (number_from<std::uint64_t>(places).value_or(0) % fives != 0)
+        number.sql = concat("CAST(", number.sql, " AS NUMERIC(", text.size() - 1, ", ", places.size(), "))");
+}
+
 }  // namespace
 
 std::string glob_of(std::string_view pattern, std::string_view escape) {
@@ -675,6 +691,8 @@ Value Translator::arithmetic(const Expr& expr, Value left, Value right) {
         if (category_of(side->type) != 'N' && side->type != Type::unknown) return no_operator(expr, left, right);
     Values both = {left, right};
     const Type type = unify(both);
+    for (Value& side : both)
+        if (type == Type::numeric && expr.op != Op::power) make_exact(side);
     if (expr.op == Op::power) return made("pow(" + joined(both) + ")", type == Type::numeric ? type : Type::float8);
     if (!is_integer(type) && expr.op == Op::divide)
         return made(
