@@ -135,6 +135,29 @@ SELECT n, sum(n) OVER (w RANGE 10 PRECEDING) AS near, sum(n) OVER (w RANGE 400 P
 --> 7 | 7    | 14  | 1
 SELECT CASE n WHEN NULL THEN 'none' ELSE 'some' END FROM s;
 --> error: CASE WHEN x IS NULL
+SELECT extract(day FROM DATE '2026-03-01' - DATE '2026-01-01') AS days,
+  date_part('epoch', DATE '2026-01-02' - DATE '2026-01-01') = 86400 AS has_seconds;
+--> days | has_seconds
+--> 59   | 1
+SELECT to_char(DATE '2026-03-01' - DATE '2026-01-01', 'DD') AS days;
+--> days
+--> 59
+SELECT strftime('%d', current_date - day) FROM s;
+--> error: a number of days
+SELECT n FROM s WHERE ts::text > '2026-03-01 10:00';
+--> error: write T for the space
+SELECT n FROM s WHERE ts LIKE '2026-03-01 %';
+--> error: write T for the space
+SELECT n FROM s WHERE ts::timestamp(6)::text > '2026-03-01 10:00';
+--> error: write T for the space
+SELECT now() - (json_object('at', '2026-03-01T10:00:00Z') ->> 'at') AS age;
+--> warning: x::timestamp
+SELECT DISTINCT n > 3 FROM s ORDER BY ts DESC LIMIT 1;
+--> error: ORDER BY max(ts)
+SELECT DISTINCT s.n / 4 AS part, date(ts) AS d FROM s ORDER BY -part, n / 4, ts::date, 2;
+--> no warnings
+SELECT DISTINCT n FROM s QUALIFY row_number() OVER (ORDER BY ts) < 9 ORDER BY s.n;
+--> no warnings
 SELECT avg(ts) AS middle FROM s;
 --> middle
 --> 2026-03-01 10:40

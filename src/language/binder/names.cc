@@ -297,7 +297,9 @@ class NameJudge {
             for (const Expr* argument : tables[t]->args)
                 links.emplace_back(tables_read(*argument, *change_)).insert(t);
         }
-        std::map<std::uint32_t, std::set<std::size_t>> equal_to_parameter;
+        // `o.buyer = 5 AND u.id = 5` connects two tables if one of the columns is a key.
+        std::map<std::string, std::set<std::size_t>> equal_to;  // by the constant
+        std::set<std::string> key_values;
         std::vector<std::string> fixed;  // the target's columns that equal a constant
         for (const Expr* term : condition_terms(*change_)) {
             links.push_back(tables_read(*term, *change_));
@@ -305,12 +307,18 @@ class NameJudge {
                 const Expr &name = term->args[side]->bare(), &value = term->args[1 - side]->bare();
                 if (name.kind != Kind::column || links.back().size() != 1 || !tables_read(value, *change_).empty())
                     continue;
-                if (is_parameter(value)) equal_to_parameter[value.number].insert(*links.back().begin());
-                if (links.back().contains(target)) fixed.push_back(name.path.back().text);
+                const std::size_t place = *links.back().begin();
+                if (place == SIZE_MAX) return;
+                const std::string constant = is_parameter(value) ? concat('?', value.number) : bound_text(value);
+                equal_to[constant].insert(place);
+                if (const TableShape* shape = tables[place]->name.empty() ? nullptr : find(tables[place]->name);
+                    shape != nullptr && shape->key.size() == 1 && same_word(shape->key[0], name.path.back().text))
+                    key_values.insert(constant);
+                if (place == target) fixed.push_back(name.path.back().text);
             }
         }
-        for (const auto& sharing : equal_to_parameter)
-            links.push_back(sharing.second);
+        for (const std::string& constant : key_values)
+            links.push_back(equal_to[constant]);
         for (const std::set<std::size_t>& link : links) {
             if (link.contains(SIZE_MAX)) return;
             connected.connect(link);

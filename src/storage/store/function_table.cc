@@ -3,6 +3,7 @@
 #include "base/ascii.h"
 #include "base/utf8.h"
 #include "record/json_look_up.h"
+#include "record/time.h"
 #include "record/written_values.h"
 #include "types/functions.h"
 
@@ -44,6 +45,7 @@ std::string advice_on_number(std::string_view value) {
     if (const std::string_view advice = advice_on_commas(value); !advice.empty()) return std::string(advice);
     value = trimmed(unquoted(value));
     if (record::is_written_duration(value)) return concat("; ", record::duration_advice);
+    if (record::parse_time(value)) return "; to compute with a time, write x::timestamp";
     const std::string_view format = record::number_format_for(value);
     return format.empty() ? ""
                           : concat("; a stream's column reads it after ALTER COLUMN x TYPE REAL FORMAT '", format, "'");

@@ -153,5 +153,5 @@ def test_delete_guard_refuses_a_join_that_reads_nothing_of_its_stream() -> None:
         assert "no condition connects d" in failure(session, "UPDATE bl SET uid = d.id FROM d")
         session.execute("UPDATE bl SET uid = d.id FROM d WHERE d.id = 3")
         server.sql("DELETE FROM u AS x WHERE x.user = 'cy' AND EXISTS (SELECT 1 FROM plain WHERE plain.id = 1)")
-        session.execute("DELETE FROM d USING bl WHERE d.id = %(id)s AND bl.uid = %(id)s", {"id": 3})
-        assert left(server) == [[1, 2], [1]]
+        session.execute("DELETE FROM d USING bl WHERE d.id = %(id)s AND bl.id = %(id)s", {"id": 1})
+        assert left(server) == [[2, 3], [1]]

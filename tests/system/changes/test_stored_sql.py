@@ -223,6 +223,17 @@ def test_stored_sql_fails_after_a_rename_in_another_shard() -> None:
         assert results() == [OWN] * 4
 
 
+def test_outdated_sql_knows_the_tables_of_another_shard() -> None:
+    with Sharded() as cluster:
+        cluster.start()
+        first = cluster.shards[0][0]
+        run(first, "CREATE QUERY days AS SELECT n FROM far WHERE day > 5")
+        run(first, "CREATE STREAM far (n INTEGER, day DATE) SHARD 1")
+        for (node,) in cluster.shards:
+            wait_for(lambda node=node: node.sql("SELECT name, problem FROM sys.outdated_sql") == [["days", "refused"]],
+                     "the list")
+
+
 def test_stored_sql_of_version_0_2_gets_its_binding() -> None:
     with tempfile.TemporaryDirectory(prefix="weir-test-") as folder:
         unpack(WITH_FLOWS, "clean", folder + "/d")

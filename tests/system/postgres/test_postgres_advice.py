@@ -22,7 +22,7 @@ def test_postgres_advice_quotes_the_clients_sql_and_can_be_pasted() -> None:
         session.execute(advice)
         session.execute("INSERT INTO s VALUES (1, 4, 'a', '2026-03-02T02:00:00Z')")
         assert session.execute("SELECT day::text FROM days").fetchall() == [("2026-03-01",)]
-        assert "any_value(x.k)" in refusal("SELECT x.at::date, x.k FROM s x GROUP BY 1")
+        assert 'any_value(x."k")' in refusal("SELECT x.at::date, x.k FROM s x GROUP BY 1")
         assert "no condition connects names" in refusal("SELECT name FROM s JOIN names ON s.id = s.n")
         assert refusal("CREATE STREAM drawn AS SELECT random() AS r FROM s").startswith("random() is not allowed")
         assert "approx_quantile(n / 2, 0.5)" in refusal(

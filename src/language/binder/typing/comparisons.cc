@@ -178,6 +178,7 @@ class Comparisons {
                         "a < b < c compares the answer of a < b, which is 1 or 0, with c; write a < b AND b < c");
         if (node.kind == Kind::in_query) return in_query(node, *operands[0]);
         warn_of_periods(node, operands);
+        warn_of_time_texts(node, operands);
         if (is_comparison(node)) warn_of_null(node);
         if (node.kind == Kind::between || binding_of(node) == Binding::order) return compared(operands, Asks::order);
         if (node.kind == Kind::in_list) return compared(operands, Asks::equality, true);
@@ -204,6 +205,22 @@ class Comparisons {
                                      concat(typed_.near(node), ": a comparison with NULL is never true; write ",
                                             node.is(Op::equal) ? "IS NULL" : "IS NOT NULL"));
         }
+    }
+
+    // The text of a TIMESTAMP has a T between its date and its time of day, where other databases have a space.
+    void warn_of_time_texts(const Node& node, const Nodes& operands) {
+        const auto shows_time = [&node](const Node* side) {
+            const Node& value = side->kind == Kind::cast ? *side->args[0] : *side;
+            return value.calls({"rfc3339", "weir_us_text"}) || (node.is(Op::like) && side->type.is_pure_time());
+        };
+        if (typed_.is_early() || std::ranges::none_of(operands, shows_time)) return;
+        for (const Node* side : operands)
+            if (is_string(side) && side->text.size() > 10 && side->text[10] == ' ' &&
+                record::parse_time(side->text.substr(0, 10)))
+                typed_.warn_of_value(
+                    *side, WarningCode::mixed_types,
+                    concat(typed_.near(*side), ": as text, a TIMESTAMP is '2026-03-01T12:00:00.000Z'; ",
+                           "compare the TIMESTAMP itself, or write T for the space"));
     }
 
     // Warns if a date is compared with '1995' or '1995-03'. Such text sorts before the first day of its period, which

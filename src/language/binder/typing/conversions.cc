@@ -182,6 +182,11 @@ class Conversions {
             node.has_given_type = node.has_given_type || !typed_.is_early();
             return true;
         }
+        if (Node& length = node.text == "date_part" ? *node.args.back() : first;
+            node.calls({"date_part", "to_char"}) && length.type.has(of::days) && length.type.is(of::number) &&
+            (node.text == "date_part" || node.args.back()->text.find("DD") != std::string::npos) &&
+            typed_.corrects("a difference of DATEs is read as a time in 1970"))
+            days_to_interval(typed_, length);
         if (node.text == "to_char" && node.args.size() == 2 && first.type.is(of::interval | of::real) &&
             first.type.has(of::interval)) {
             TypedTree::replace(node, *typed_.call("weir_interval_to_char", node, node.args));
@@ -200,6 +205,11 @@ class Conversions {
     void argument(Node& call, std::size_t index, types::Takes takes, types::Kind kind) {
         using enum types::Takes;
         Node& node = *call.args[index];
+        if ((takes == timestamp || takes == moment) && node.type.has(of::days) && node.type.is(of::number))
+            typed_.warn(
+                WarningCode::mixed_types,
+                "a difference of DATEs is a number of days, and would be read as a time in 1970 here; use it as "
+                "a number, or CAST it to INTERVAL");
         if (takes == text) to_text(node);
         if (takes == json_value) to_json(node);
         if (takes == timestamp) to_time(node, typed_.is_query() && typed_.is_tried(call));

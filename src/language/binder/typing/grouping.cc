@@ -5,6 +5,7 @@
 #include "binder/typing/calendar_parts.h"
 
 #include <algorithm>
+#include <iterator>
 #include <map>
 #include <set>
 #include <string>
@@ -17,11 +18,13 @@ class GroupedColumns {
   public:
     using Expr = syntax::Expr;
 
-    // `given`: more paths that have one value in each group.
+    // `given`: more paths that have one value in each group. `are_items_keys`: as in DISTINCT, without a star.
     GroupedColumns(const syntax::Tree& tree, const Scope& scope, const syntax::Select& select, IsAggregate is_aggregate,
-                   std::set<std::string> given = {})
+                   std::set<std::string> given = {}, bool are_items_keys = false)
         : tree_(tree), scope_(scope), select_(select), is_aggregate_(is_aggregate), fixed_(std::move(given)) {
-        for (const Expr* term : select.group_by) {
+        std::vector<const Expr*> terms = select.group_by;
+        if (are_items_keys) std::ranges::transform(select.items, std::back_inserter(terms), &syntax::Item::value);
+        for (const Expr* term : terms) {
             const Expr& key = meant_by(term->bare());
             fixed_.insert(text_of(key));
             if (const std::optional<CalendarPart> part = calendar_part(key)) {
@@ -208,6 +211,23 @@ void warn_of_loose_column(TypedTree& typed, std::string_view name) {
                "add it to GROUP BY, or write any_value(", name, ")"));
 }
 
+void warn_of_distinct_order(TypedTree& typed, const Scope& scope, const syntax::Select& select,
+                            std::span<const syntax::Sort> order_by, IsAggregate is_aggregate) {
+    if (!select.is_distinct || !select.distinct_on.empty() || order_by.empty() ||
+        std::ranges::count(select.items, nullptr, &syntax::Item::value) > 0)
+        return;
+    const GroupedColumns distinct(typed.tree(), scope, select, is_aggregate, {}, true);
+    for (const syntax::Sort& sort : order_by)
+        if (const syntax::Expr* loose = distinct.first_loose(*sort.value, true)) {
+            const std::string_view name = typed.tree().text(loose->span);
+            return typed.warn(WarningCode::ungrouped_column,
+                              concat("SELECT DISTINCT does not select ", name,
+                                     ", so ORDER BY would take it from any of the equal rows; write GROUP BY in the "
+                                     "place of DISTINCT, and ORDER BY max(",
+                                     name, ") or min(", name, ")"));
+        }
+}
+
 std::set<std::string> aggregates_in(const syntax::Tree& tree, const Scope& scope,
                                     const std::vector<const syntax::Expr*>& results, IsAggregate is_aggregate) {
     std::set<std::string> aggregates;
@@ -262,6 +282,7 @@ Determinants result_keys(const syntax::Tree& tree, const Scope& scope, const syn
 
 void warn_of_ungrouped(TypedTree& typed, const Scope& scope, const syntax::Select& select,
                        std::span<const syntax::Sort> order_by, bool shows_stars, IsAggregate is_aggregate) {
+    warn_of_distinct_order(typed, scope, select, order_by, is_aggregate);
     std::vector<const syntax::Expr*> results;
     for (const syntax::Item& item : select.items)
         if (item.value != nullptr) results.push_back(item.value);

@@ -310,7 +310,11 @@ class Inserter {
     }
 
     bool can_copy_from(const std::string& source) const {
-        if (source.empty() || (stream_->is_table() && !is_of_undo(insert_))) return false;
+        return (!stream_->is_table() || is_of_undo(insert_)) && is_stream(source);
+    }
+
+    bool is_stream(const std::string& source) const {
+        if (source.empty()) return false;
         if (const auto* here = present_->streams.find(source)) return !here->value->is_table();
         if (!cluster::is_sharded(run_.context.shards)) return false;
         const auto directory = run_.context.shards->directory();
@@ -367,7 +371,7 @@ class Inserter {
         const syntax::Table* table = parsed ? unordered_source(*parsed.value().root) : nullptr;
         const std::string name = table != nullptr ? present_->declared_name(table->name) : "";
         const record::StreamPtr source = present_->stream(name);
-        if (!can_copy_from(name) || (source != nullptr && source->schema.partitions == 1)) return query;
+        if (!is_stream(name) || (source != nullptr && source->schema.partitions == 1)) return query;
         const std::string of = sql::quoted_name(table->qualifier()) + ".";
         const std::string rank = concat(of, source != nullptr ? arrival_rank_column : "_partition");
         std::string order = source != nullptr ? concat(rank, " / ", limits::partitions_max) : of + "_append_time";
