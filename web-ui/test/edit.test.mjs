@@ -70,3 +70,20 @@ test("a view's SQL is replaced after the plan was shown", async () => {
   noFaults(page);
   await page.context().close();
 });
+
+test("another SELECT of a derived stream asks what becomes of its events", async () => {
+  await node.sql("CREATE STREAM doubled AS SELECT pieces * 2 AS pieces FROM sales");
+  const { page, click, field, plan } = await editor("/v/doubled/definition", "Edit SQL");
+  await field("SQL").fill((await field("SQL").inputValue()).replace("* 2", "* 3"));
+  await click("Show the plan");
+  await plan.getByText(/add REBUILD at the end/).waitFor();
+  await field("Stored events").selectOption("REBUILD");
+  await page.getByLabel(/CONSUMERS FROM NOW/).check();
+  await click("Show the plan");
+  await plan.getByText("rebuild doubled").waitFor();
+  await click("Apply the plan");
+  await page.getByRole("dialog").waitFor({ state: "detached" });
+  assert.deepEqual(await rows("SELECT pieces FROM doubled ORDER BY 1"), [[3], [6]]);
+  noFaults(page);
+  await page.context().close();
+});

@@ -1,7 +1,11 @@
 """REBUILD of a derived stream under sinks, consumer groups and `weir apply`, and rollups whose past changes."""
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
 import pytest
 
 from support.applying import applies, edited, planned, refuses
+from support.calendars import DAY, Calendar
 from support.deletions import check_doctor, files_with
 from support.harness import Server, wait_for
 from support.kafka_port import KafkaServer, Wire
@@ -60,7 +64,9 @@ def test_a_group_goes_on_after_the_rebuilt_events() -> None:
 @pytest.mark.costly
 def test_a_sink_gets_each_event_once_and_a_view_s_sink_its_new_rows() -> None:
     with PostgresTarget() as postgres, Server(env=settings(None, out=postgres.url)) as server:
-        run(server, SOURCE, COPY.format(1), "CREATE MATERIALIZED VIEW seen AS SELECT n, count(*) AS c FROM d GROUP BY n",
+        postgres.rows("CREATE TABLE events (n bigint, _partition integer, _offset bigint)")
+        run(server, SOURCE, COPY.format(1),
+            "CREATE MATERIALIZED VIEW seen AS SELECT n, count(*) AS c FROM d GROUP BY n",
             "CREATE SINK events FROM d INTO out('events')", "CREATE SINK rows FROM seen INTO out('seen')",
             "INSERT INTO s VALUES (1), (2)")
         assert "sink events" in refusal(server, COPY.format(10) + " REBUILD")
@@ -150,3 +156,19 @@ def test_the_sink_of_a_view_with_keep_passes_on_deletions_and_loses_their_dead_l
         becomes(lambda: postgres.rows("SELECT n FROM h"), ["1"], "the deletion")
         assert server.sql(letters) == [[1]]
         wait_for(lambda: not files_with(server, "erased-q7"), "the value is erased")
+
+
+@pytest.mark.costly
+def test_freeing_expired_ids_refuses_no_sender(tmp_path: Path) -> None:
+    calendar = Calendar(tmp_path)
+    with Server(env=calendar.env) as server, ThreadPoolExecutor() as pool:
+        run(server, USAGE, HOURS)
+        use(server, "old", 1, "10-01")
+        calendar.skip(10 * DAY)
+        event = '{"id": "old", "who": "bob", "n": 2, "ts": "2024-10-01T10:00:00Z"}'
+        wait_for(lambda: server.post("u", event) and server.sql("SELECT count(*) FROM u") == [[2]], "the id expires")
+        deletion = pool.submit(server.sql, "DELETE FROM u WHERE who = 'ann' REBUILD")
+        while not deletion.done():
+            assert server.post("u", event)[0] == 200
+        deletion.result()
+        assert server.sql("SELECT who, n FROM h") == [["bob", 2]]

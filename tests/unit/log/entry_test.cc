@@ -277,6 +277,8 @@ TEST_CASE("entry: golden bytes of each section") {
     f(Retract{a, Retract::Step::rebuild, {{a, 5, {{6, 7}}}}, {a}, {}, {}, true},
       "4a00000041000000020000000000010001010000000200000000000100050000000100000006000000000000000700000000000000"
       "0100000002000000000001000000000000000000");
+    f(DefineStream{.id = a, .version = 5, .name = "n", .statement = "s", .rebuild = ChainRebuild{true, false, true, 6}},
+      "5c00000021000000020000000000010005000000010000006e01000000730100010600000000000000");
     f(DefineStream{a, 5, "n", "s", {}, {}, DefineStream::Key::changed},
       "2300000016000000020000000000010005000000010000006e0100000073");
     f(DefineStream{a, 5, "n", "s", {}, {}, DefineStream::Key::from_now},

@@ -124,6 +124,22 @@ TEST_CASE("a journal reader goes on where another one stood, also in a file that
     CHECK(ok(lost->next())->index == later);
 }
 
+TEST_CASE("a restarted journal takes its indexes again, and leaves the old files to their readers") {
+    MadeJournal m;
+    const JournalState old = m.journal->state();
+    CHECK(m.journal->restart(LogIndex(1000), 7).size() == old.files.size());
+    m.journal->set_options({.generation = 1000});
+    const std::vector<JournalRecord> again = make_records(4, 10);
+    for (const JournalRecord& record : again)
+        ok(m.journal->append(record));
+    ok(m.journal->flush());
+    const JournalState stored = ok(JournalState::decode(m.journal->state().encode()));
+    CHECK(stored.restarted_at == LogIndex(1000));
+    CHECK(stored.restart_offsets == 7);
+    CHECK(ok(read_records(m.disk, stored)) == text(again, again.size()));
+    CHECK(ok(read_records(m.disk, old)) == text(m.records, m.records.size()));
+}
+
 TEST_CASE("an empty journal reads as empty") {
     os::SimDisk disk(1, {});
     CHECK(ok(read_records(disk, {})).empty());

@@ -85,6 +85,7 @@ class Deletion {
         if (!statement_.is_explained) {
             if (const record::StreamPtr table = table_with_keys(); table && is_any_disk_full(run_.context))
                 row_keys_max_ = TRY(deleted_rows_that_fit(run_, *table, erased_row_keys_max));
+            forgets_ids_ = statement_.forgets_ids && !rebuild_ && may_have_ids(parts_[0].doomed);
             TRY(check_names_unchanged());
             index = TRY(carry_out());
             wait_for_nodes(index);
@@ -1103,7 +1104,7 @@ class Deletion {
     }
 
     Status log_offsets(const Doomed& doomed) {
-        const bool forgets_ids = statement_.forgets_ids && &doomed == &parts_[0].doomed;
+        const bool forgets_ids = forgets_ids_ && &doomed == &parts_[0].doomed;
         std::vector<log::Remove> removes;
         add_removes(doomed.id, doomed.offsets, removes);
         for (const log::Remove& remove : removes) {
@@ -1337,6 +1338,7 @@ class Deletion {
     Warnings refusals_;                               // what EXPLAIN has found before the search
     std::string notice_;                              // of EXPLAIN
     std::size_t row_keys_max_ = erased_row_keys_max;  // in one entry
+    bool forgets_ids_ = false;                        // FORGET IDS, unless they have expired
     bool has_changed_ = false;
 };
 
