@@ -154,7 +154,7 @@ SELECT now() - (json_object('at', '2026-03-01T10:00:00Z') ->> 'at') AS age;
 --> warning: x::timestamp
 SELECT DISTINCT n > 3 FROM s ORDER BY ts DESC LIMIT 1;
 --> error: ORDER BY max(ts)
-SELECT DISTINCT s.n / 4 AS part, date(ts) AS d FROM s ORDER BY -part, n / 4, ts::date, 2;
+SELECT DISTINCT s.n / 4 AS part, date(ts) AS d FROM s ORDER BY -part, n / 4, ts, 2;
 --> no warnings
 SELECT DISTINCT n FROM s QUALIFY row_number() OVER (ORDER BY ts) < 9 ORDER BY s.n;
 --> no warnings

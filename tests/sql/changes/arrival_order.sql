@@ -16,6 +16,10 @@ SELECT k, newest.id AS last, oldest.id AS first FROM newest JOIN oldest USING (k
 --> c | 4    | 3
 --> d | 1    | 4
 --> e | 1    | 4
+INSERT OR REPLACE INTO oldest WITH w AS (SELECT * FROM s) SELECT k, id FROM (SELECT * FROM w WHERE id > 0) WHERE k < 'x';
+SELECT count(*) AS same FROM newest JOIN oldest USING (k, id);
+--> same
+--> 5
 INSERT OR REPLACE INTO newest SELECT 'all', count(*) FROM s;
 --> changed: 1
 INSERT OR REPLACE INTO newest SELECT 'least', id FROM s ORDER BY id DESC;

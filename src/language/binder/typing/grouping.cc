@@ -5,7 +5,6 @@
 #include "binder/typing/calendar_parts.h"
 
 #include <algorithm>
-#include <iterator>
 #include <map>
 #include <set>
 #include <string>
@@ -18,13 +17,17 @@ class GroupedColumns {
   public:
     using Expr = syntax::Expr;
 
-    // `given`: more paths that have one value in each group. `are_items_keys`: as in DISTINCT, without a star.
+    // `given`: more paths that have one value in each group. `are_items_keys`: so have the items of a DISTINCT without
+    // a star. Their inputs count too, because `DISTINCT date(ts) ... ORDER BY ts` sorts rightly.
     GroupedColumns(const syntax::Tree& tree, const Scope& scope, const syntax::Select& select, IsAggregate is_aggregate,
                    std::set<std::string> given = {}, bool are_items_keys = false)
         : tree_(tree), scope_(scope), select_(select), is_aggregate_(is_aggregate), fixed_(std::move(given)) {
-        std::vector<const Expr*> terms = select.group_by;
-        if (are_items_keys) std::ranges::transform(select.items, std::back_inserter(terms), &syntax::Item::value);
-        for (const Expr* term : terms) {
+        for (std::size_t i = 0; are_items_keys && i < select.items.size(); ++i)
+            walk(*select.items[i].value, [this](const Expr& part) {
+                fixed_.insert(text_of(part));
+                return path_of(part).empty() && part.over == nullptr && !is_aggregate_(part);
+            });
+        for (const Expr* term : select.group_by) {
             const Expr& key = meant_by(term->bare());
             fixed_.insert(text_of(key));
             if (const std::optional<CalendarPart> part = calendar_part(key)) {

@@ -162,17 +162,26 @@ bool is_of_undo(const sql::Insert& insert) {
     return insert.source == insert.name + replica::set_aside_suffix;
 }
 
-// Returns the first table of a query that only filters, joins and maps its rows, or else null.
-const syntax::Table* unordered_source(const syntax::Query& query) {
-    const syntax::Select& select = *query.selects[0];
+// Returns the query whose first table decides the order of the result, if all queries from there on only filter and
+// map its rows. It may also join them. Null: there is none.
+const syntax::Query* unordered_source(const syntax::Query& root) {
     const auto aggregates = [](const syntax::Expr* part) { return contains(*part, sql::is_aggregate_call); };
-    if (query.selects.size() > 1 || !query.order_by.empty() || query.limit != nullptr || select.from.empty() ||
-        select.is_distinct || !select.distinct_on.empty() || !select.group_by.empty() || select.groups_by_all ||
-        select.qualify != nullptr || std::ranges::any_of(syntax::parts_of(select), aggregates))
-        return nullptr;
-    const syntax::Table& first = select.from[0];
-    const bool is_common = sql::find_named(query.with, first.name, &syntax::CommonTable::name) != nullptr;
-    return first.form == syntax::Table::Form::name && first.columns.empty() && !is_common ? &first : nullptr;
+    std::vector<syntax::CommonTable> commons;
+    for (const syntax::Query* query = &root;;) {  // each round goes deeper, or uses a query of WITH up
+        const syntax::Select& select = *query->selects[0];
+        if (query->selects.size() > 1 || !query->order_by.empty() || query->limit != nullptr || select.from.empty() ||
+            select.is_distinct || !select.distinct_on.empty() || !select.group_by.empty() || select.groups_by_all ||
+            select.qualify != nullptr || std::ranges::any_of(syntax::parts_of(select), aggregates))
+            return nullptr;
+        commons.insert(commons.begin(), query->with.begin(), query->with.end());
+        const syntax::Table& first = select.from[0];
+        const syntax::CommonTable* common = sql::find_named(commons, first.name, &syntax::CommonTable::name);
+        if (first.form == syntax::Table::Form::name && common == nullptr)
+            return first.columns.empty() ? query : nullptr;
+        query = common != nullptr ? common->query : first.query;
+        if (query == nullptr || select.from.size() > 1) return nullptr;
+        if (common != nullptr) commons.erase(commons.begin() + (common - commons.data()));
+    }
 }
 
 class Inserter {
@@ -368,8 +377,10 @@ class Inserter {
     std::string in_arrival_order(std::string query) const {
         if (!stream_->is_table() || action_ == sql::ConflictAction::refuse || has_values()) return query;
         const auto parsed = syntax::read_query(query, syntax::Grammar::weir);
-        const syntax::Table* table = parsed ? unordered_source(*parsed.value().root) : nullptr;
-        const std::string name = table != nullptr ? present_->declared_name(table->name) : "";
+        const syntax::Query* reader = parsed ? unordered_source(*parsed.value().root) : nullptr;
+        if (reader == nullptr) return query;
+        const syntax::Table* table = reader->selects[0]->from.data();
+        const std::string name = present_->declared_name(table->name);
         const record::StreamPtr source = present_->stream(name);
         if (!is_stream(name) || (source != nullptr && source->schema.partitions == 1)) return query;
         const std::string of = sql::quoted_name(table->qualifier()) + ".";
@@ -378,7 +389,7 @@ class Inserter {
         if (const record::Column* time = event_time_of(name))
             append_all(order, ", max(", of, sql::quoted_name(time->name), ") OVER (PARTITION BY ", rank, " ORDER BY ",
                        of, "_offset)");
-        const std::size_t end = parsed.value().tree.end({0, parsed.value().root->order_end});
+        const std::size_t end = parsed.value().tree.end({0, reader->order_end});
         return query.insert(end, concat(" ORDER BY ", order, ", ", rank, ", ", of, "_offset"));
     }
 
