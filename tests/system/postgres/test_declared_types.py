@@ -12,7 +12,8 @@ from support.targets import becomes, settings
 COLUMNS = "id int, n smallint, big bigint, t timestamp, tz timestamptz"
 ROWS = "(1, 7, 7, '2026-03-07 23:30', '2026-03-07 23:30'), (2, 0, 0, '2026-03-08 02:30', '2026-03-08 07:30Z')"
 QUERIES = ("SELECT pg_typeof(id)::text, pg_typeof(n)::text, pg_typeof(t)::text, t::text, tz::text FROM {} ORDER BY id",
-           "SELECT sum(n) / 2, (sum(big) / 2)::float8 FROM {}", "SELECT t::date, count(*) FROM {} GROUP BY 1 ORDER BY 1",
+           "SELECT sum(n) / 2, (sum(big) / 2)::float8 FROM {}",
+           "SELECT t::date, count(*) FROM {} GROUP BY 1 ORDER BY 1",
            "SELECT (t AT TIME ZONE 'UTC' AT TIME ZONE 'Europe/Berlin')::text FROM {} ORDER BY id")
 
 
@@ -72,6 +73,6 @@ def test_a_flow_of_the_port_makes_times_and_multiplies_exactly() -> None:
 def test_declared_types_of_a_derived_stream_hold_for_a_choice_of_numbers() -> None:
     with PostgresServer() as server, connect(server.postgres) as session:
         session.execute("CREATE STREAM s (n int, r float8); INSERT INTO s VALUES (1, 0.5)")
-        session.execute("CREATE STREAM d AS SELECT iif(n = 1, n, n::real) a, coalesce(n, n::real) b, iif(n = 2, n, r) c "
-                        "FROM s")
+        session.execute("CREATE STREAM d AS SELECT iif(n = 1, n, n::real) a, coalesce(n, n::real) b, "
+                        "iif(n = 2, n, r) c FROM s")
         becomes(lambda: rows(session, "TABLE d"), [(1.0, 1.0, 0.5)], "the derived row")

@@ -48,7 +48,7 @@ def test_postgres_changes_delete_refuses_a_name_that_no_event_has() -> None:
 
 def test_postgres_changes_insert_reads_times_in_the_sessions_zone() -> None:
     with PostgresServer() as server, connect(server.postgres, options="-c TimeZone=America/New_York") as session:
-        session.execute("CREATE STREAM s (n INTEGER, at TIMESTAMP, own TIMESTAMP ZONE 'Europe/Berlin', "
+        session.execute("CREATE STREAM s (n INTEGER, at TIMESTAMPTZ, own TIMESTAMP ZONE 'Europe/Berlin', "
                         "form TIMESTAMP FORMAT '%Y-%m-%d %H:%M', t TEXT)")
         wall = datetime.datetime(2026, 1, 1, 10)
         session.execute("INSERT INTO s VALUES (1, '2026-01-01 10:00', '2026-01-01 10:00', '2026-01-01 10:00', "
@@ -231,7 +231,7 @@ def test_postgres_changes_a_long_insert_is_stored_as_a_whole() -> None:
 
 def test_postgres_changes_insert_stores_what_postgresql_would() -> None:
     with PostgresServer() as server, connect(server.postgres, options="-c TimeZone=Europe/Berlin") as session:
-        session.execute("CREATE STREAM s (n INTEGER, at TIMESTAMP(6), t TEXT)")
+        session.execute("CREATE STREAM s (n INTEGER, at TIMESTAMPTZ(6), t TEXT)")
         session.execute("INSERT INTO s VALUES (1, '2024-10-27 02:30', %s)", [True])
         assert session.execute("SELECT t FROM s WHERE at = '2024-10-27 02:30'").fetchall() == [("true",)]
         exact = datetime.datetime(2024, 7, 1, 3, 0, 0, 123456, datetime.timezone.utc)
@@ -330,7 +330,8 @@ def test_postgres_changes_work_on_a_follower_and_in_another_shard() -> None:
         follower = next(node for node in cluster.shards[0] if node is not cluster.leader(cluster.shards[0]))
         with connect(port_in(follower.output()), options="-c TimeZone=Asia/Tokyo") as session:
             for shard, name in enumerate(("here", "there")):
-                session.execute(f"CREATE STREAM {name} (n INTEGER CHECK (n > 0), t TEXT, at TIMESTAMP) SHARD {shard}")
+                session.execute(f"CREATE STREAM {name} (n INTEGER CHECK (n > 0), t TEXT, at TIMESTAMPTZ) "
+                                f"SHARD {shard}")
                 insert = f"INSERT INTO {name} VALUES (%s, %s, '2026-01-01 09:00')"
                 assert "does not fit" in failure(session, insert, [[1, "a"], [0, "a"]])
                 session.execute(f"CREATE TABLE {name}_t (k INTEGER PRIMARY KEY, n INTEGER NOT NULL) SHARD {shard}")

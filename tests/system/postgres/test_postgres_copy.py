@@ -31,7 +31,7 @@ def copy(session: Any, statement: str, data: str) -> int | str:
 def test_postgres_copy_reads_back_what_copy_to_writes() -> None:
     with PostgresServer() as server, connect(server.postgres, options="-c TimeZone=Asia/Kolkata") as session:
         more = ", exact DECIMAL(22, 2), day DATE, span INTERVAL) PARTITIONS 1"
-        session.execute(KINDS[:-1] + more)
+        server.sql(KINDS[:-1] + more)
         rows = [(1, NAME, 0.1, True, AT, {"a": [1]}, b"\0\xff", decimal.Decimal("12345678901234567890.12"), AT.date(),
                  datetime.timedelta(hours=26)), (2, "") + (None,) * 8, (3, "\\.") + (None,) * 8]
         session.cursor().executemany(f"INSERT INTO kinds VALUES ({', '.join(['%s'] * 10)})",
@@ -185,7 +185,7 @@ def test_postgres_copy_and_returning_work_on_a_follower_and_in_another_shard() -
         follower = next(node for node in cluster.shards[0] if node is not cluster.leader(cluster.shards[0]))
         with connect(port_in(follower.output()), options="-c TimeZone=Asia/Tokyo") as session:
             for shard, name in enumerate(("here", "there")):
-                session.execute(f"CREATE STREAM {name} (n INTEGER CHECK (n > 0), at TIMESTAMP) SHARD {shard}")
+                session.execute(f"CREATE STREAM {name} (n INTEGER CHECK (n > 0), at TIMESTAMPTZ) SHARD {shard}")
                 assert copy(session, f"COPY {name} FROM STDIN CSV", "1,2026-01-01 09:00\n") == 1
                 assert str(copy(session, f"COPY {name} FROM STDIN CSV", "3,\n0,\n")).startswith("23514 row 2")
                 assert session.execute(f"INSERT INTO {name} (n) VALUES ('2') RETURNING *").fetchall() == [(2, None)]

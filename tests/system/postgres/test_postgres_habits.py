@@ -127,7 +127,7 @@ def test_postgres_habits_default_to_now() -> None:
         assert rows(session, "SELECT count(*) FROM t WHERE at BETWEEN now() - interval '1 hour' AND now()") == [(4,)]
         assert state(session, "COPY t (id) FROM STDIN") == "0A000"
         session.execute("RESET TimeZone")
-        session.execute("CREATE STREAM s (n INTEGER, at TIMESTAMP DEFAULT (now())) PARTITIONS 1")
+        session.execute("CREATE STREAM s (n INTEGER, at TIMESTAMPTZ DEFAULT (now())) PARTITIONS 1")
         body = b'[{ }, {"at": null , "n": 2}, {"n": 3, "x": {"at": 1}}, {"at": "2020-01-01T00:00:00Z"}]'
         for _ in range(2):
             status = server.request("POST", "/v1/streams/s/events", body,

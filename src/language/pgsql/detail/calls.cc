@@ -315,16 +315,19 @@ Value Translator::converted_array(const Value& value, Type to) {
 }
 
 // An element has quotes if it could not be read back without them.
-Value Translator::array_as_text(const Value& array) {
-    const Value element = from_json("value", element_of(array.type));
+Value Translator::element_as_text(const Value& element) {
     const std::string text =
         element.type == Type::boolean ? "substr(" + as_text(element).sql + ", 1, 1)" : as_text(element).sql;
-    const std::string quoted = fill(R"(coalesce(iif($1 ~* '^(null)?\z|[{},"\\\s]', )"
-                                    R"('"' || replace(replace($1, '\', '\\'), '"', '\"') || '"', $1), 'NULL'))",
-                                    {text});
+    return made(fill(R"(coalesce(iif($1 ~* '^(null)?\z|[{},"\\\s]', )"
+                     R"('"' || replace(replace($1, '\', '\\'), '"', '\"') || '"', $1), 'NULL'))",
+                     {text}),
+                Type::text);
+}
+
+Value Translator::array_as_text(const Value& array) {
     return made(
         fill("(CASE WHEN $1 IS NOT NULL THEN '{' || coalesce((SELECT group_concat($2, ',') FROM $3), '') || '}' END)",
-             {array.sql, quoted, each_element(array)}),
+             {array.sql, element_as_text(from_json("value", element_of(array.type))).sql, each_element(array)}),
         Type::text);
 }
 

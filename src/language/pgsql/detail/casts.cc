@@ -212,10 +212,16 @@ Value Translator::cast(const Expr& expr, Scope& scope) {
     if (type == Type::unknown)
         return lack(expr.type->span.first, "42704", "type \"" + expr.type->word + "\" does not exist here");
     // Without DISTINCT, array_agg() can gather the converted values.
-    if (const Expr& call = expr.args[0]->bare();
-        call.is_call("array_agg") && !call.is_distinct && is_array(given.type) && is_array(type)) {
+    const Expr& call = expr.args[0]->bare();
+    const bool gathers = call.is_call("array_agg") && !call.is_distinct && is_array(given.type);
+    if (gathers && is_array(type)) {
         Values element{cast_to(element_of(type), expression(*call.args[0], scope), expr)};
         return listed_call(call, element, scope).value_or(Value());
+    }
+    if (gathers && category_of(type) == 'S') {
+        const Values parts{element_as_text(expression(*call.args[0], scope)), text_value(",")};
+        return cast_to(type, made(printed_call("('{' || string_agg($0)$> || '}')", call, parts, scope), Type::text),
+                       expr);
     }
     // A subquery converts the elements of a computed array, and SQLite takes no window function there.
     if (is_array(given.type) && is_array(type) && !given.elements && contains(*expr.args[0], &Expr::over) &&

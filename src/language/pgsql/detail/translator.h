@@ -326,6 +326,7 @@ class Translator {
         return time_in_zone(text, type, session_.time_zone);
     }
     Value as_text(const Value& value);
+    Value element_as_text(const Value& element);
     Value array_as_text(const Value& array);
     Value time_of_text(const std::string& sql, Type to);
     // What the clock of a zone shows at a time, and back. Without a zone, the session's.

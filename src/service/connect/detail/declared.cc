@@ -53,6 +53,9 @@ bool is_altered_mirror(const record::Stream& mirror, const SourceTable& table) {
             return true;
         columns.push_back(concat(sql::quoted_name(column.name), ' ',
                                  is_filled && !theirs->is_staged() ? theirs->type : column.declared_type()));
+        // MirroredColumn::type lacks these two, which the source chooses.
+        column.integer_bits = 0;
+        column.is_local = false;
         // Migrations leave these behind.
         const record::Column plain = sql::member_column(column.name, column.type);
         column.path = plain.path;
