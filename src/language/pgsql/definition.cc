@@ -93,6 +93,7 @@ class QueryTokens {
     std::vector<Token> without_clauses(detail::OwnClauses& clauses) const {
         std::vector<Token> kept;
         const bool is_flow = kind_ == Defined::view || kind_ == Defined::stream || kind_ == Defined::table;
+        std::size_t last_join = 0;  // of `kept`
         for (std::size_t i = 0; i < end_;) {
             const bool follows_join = i > 0 && (at(i - 1).is_one_of({"from", "join"}) || at(i - 1).is(","));
             if (const std::size_t name = is_flow && follows_join ? windowed_name(i) : 0; name != 0) {
@@ -104,7 +105,11 @@ class QueryTokens {
                 if (at(i).is_word("window")) clauses.windows[kept.size() - 1] = written(i - 1, i);
                 clauses.of_tables[kept.size()] += " " + written(i, next);
                 i = next;
+            } else if (const std::size_t end = is_flow && last_join > 0 ? behind_clause_of_join(i) : i; end > i) {
+                clauses.of_joins[last_join] += " " + written(i, end);
+                i = end;
             } else {
+                if (at(i).is_word("join")) last_join = kept.size();
                 kept.push_back(at(i++));
             }
         }
@@ -220,6 +225,17 @@ class QueryTokens {
         while (i < end_ && !at(i).is_word("on"))
             ++i;
         return i;
+    }
+
+    // Returns `i` if neither WAIT nor DISCARD UNMATCHED begins here.
+    std::size_t behind_clause_of_join(std::size_t i) const {
+        if (has_words(i, {"discard", "unmatched"})) return i + 2;
+        if (!has_words(i, {"wait"}) || !is_amount(i + 1)) return i;
+        for (++i; is_amount(i);)
+            ++i;
+        const bool has_unit =
+            at(i).is_one_of({"second", "seconds", "minute", "minutes", "hour", "hours", "day", "days"});
+        return has_unit ? i + 1 : i;
     }
 
     const std::string_view statement_;

@@ -131,7 +131,7 @@ def test_a_derived_stream_rejects_an_event_whose_expression_fails() -> None:
         create(server, "total", "SELECT sum(n) AS n FROM amounts")
         assert listed(server, "amounts", "dead_letter") == listed(server, "amounts_built", "dead_letter") == bad
         assert "amounts may have wrong values: it lacks events" in warnings_of(server, "SELECT * FROM total")
-        assert "DELETE ... REBUILD" in server.cli("dead-letters", "resend", "amounts").stderr
+        assert b"DELETE ... REBUILD" in server.cli("dead-letters", "resend", "amounts").stderr
         assert server.metric('weir_omissions{reason="not_a_number"}') == len(bad)
         server.sql("ALTER STREAM amounts ACCEPT OMISSIONS")
         assert warnings_of(server, "SELECT * FROM total") == "" and listed(server, "amounts", "dead_letter") == []

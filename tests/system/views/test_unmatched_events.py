@@ -9,6 +9,7 @@ from support.applying import matches_its_definitions
 from support.calendars import DAY, Calendar
 from support.deletions import check_doctor, files_with, wait_until_done
 from support.harness import Server, wait_for
+from support.postgres import PostgresServer, connect
 from support.row_views import START, create, send
 from support.statements import refusal, settled
 from support.stream_joins import rows, warnings_of
@@ -121,6 +122,18 @@ def test_a_join_can_drop_such_events_on_purpose() -> None:
             "CREATE MATERIALIZED VIEW bad AS SELECT c.name FROM orders o JOIN customers c ON c.id = o.id WAIT 1h"))
         create(server, "stored", FLOWS["named"][1].format(join=JOIN) + " SEMANTICS 11", "STREAM")
         assert "only lists its events" in refusal(server, "ALTER STREAM stored RESEND UNMATCHED EVENTS")
+
+
+def test_the_postgresql_port_takes_the_clauses_of_a_join() -> None:
+    with PostgresServer() as server, connect(server.postgres) as session:
+        define(server)
+        select = "AS SELECT c.name, count(*) AS n FROM orders o JOIN customers c"
+        session.execute(f"CREATE MATERIALIZED VIEW waits {select} ON (c.id = o.customer) WAIT 1 HOUR GROUP BY 1")
+        session.execute(f"CREATE MATERIALIZED VIEW drops {select} USING (id) DISCARD UNMATCHED GROUP BY 1")
+        order(server, (1, 1))
+        add_customer(server, 1)
+        session.execute("ALTER MATERIALIZED VIEW drops RESEND UNMATCHED EVENTS")
+        assert (rows(server, "waits"), rows(server, "drops")) == ([["c1", 1]], [])
 
 
 def test_only_the_elements_without_a_partner_are_tried_again() -> None:

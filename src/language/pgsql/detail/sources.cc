@@ -85,6 +85,9 @@ Source Translator::from(const std::vector<Table>& tables, Scope& scope) {
         if (!is_first) out.sql += join_words_of(table, !on.empty(), table.is_asof && !out.is_empty && !next.is_empty);
         out.sql += table.form == Table::Form::group && !is_first ? "(" + next.sql + ")" : next.sql;
         if (!on.empty()) out.sql += " ON " + on;
+        for (std::size_t token = table.join_span.first; stored_ && token < table.join_span.last; ++token)
+            if (const auto own = stored_->clauses.of_joins.find(token); own != stored_->clauses.of_joins.end())
+                out.sql += own->second;
         out.is_empty = table.join == Join::right  ? next.is_empty
                        : table.join == Join::full ? out.is_empty && next.is_empty
                                                   : out.is_empty || next.is_empty;

@@ -157,6 +157,7 @@ std::string glob_of(std::string_view pattern, std::string_view escape);  // of a
 struct OwnClauses {
     std::map<std::size_t, std::string> windows;    // by the token of the relation, which stands in its place
     std::map<std::size_t, std::string> of_tables;  // such as WITHIN, by the token that follows
+    std::map<std::size_t, std::string> of_joins;   // such as WAIT, by the token JOIN
     std::string_view having_words = " HAVING ";
     std::string last;  // all that follows the query
 };
