@@ -27,15 +27,20 @@ interface Page {
   rows: string[][]; // each value as it came
   more: boolean;
   offset: number;
+  windowed: boolean; // the newest windows come first
 }
 
 const pageNow = () => Math.max(1, Number(query.value.get("page")) || 1);
 
-// The bytes of a sketch say nothing, so the table shows its count.
-async function itemsOf(name: string, d: Definition, signal: AbortSignal) {
-  if (d.sketches.size === 0) return "*";
-  const { columns } = await tokens(`SELECT * FROM ${ident(name)} LIMIT 0`, { signal });
-  return columns.map((c) => (d.sketches.has(c.name) ? `hll_count(${ident(c.name)}) AS ${ident(c.name)}` : ident(c.name))).join(", ");
+// The table shows the count of a sketch, whose bytes say nothing. A rollup names window_start without having that column.
+async function selectOf({ view }: Standing, d: Definition, signal: AbortSignal) {
+  const windowed = view.kind !== "table" && (/\bwindow_start\b/i.test(d.statement) || d.statement === "");
+  if (d.sketches.size === 0 && (!windowed || view.windows)) return { items: "*", windowed };
+  const names = (await tokens(`SELECT * FROM ${ident(view.name)} LIMIT 0`, { signal })).columns.map((c) => c.name);
+  return {
+    items: names.map((name) => (d.sketches.has(name) ? `hll_count(${ident(name)}) AS ${ident(name)}` : ident(name))).join(", "),
+    windowed: windowed && names.includes("window_start"),
+  };
 }
 
 export function Rows({ s, d }: { s: Standing; d: Definition }) {
@@ -50,7 +55,6 @@ export function Rows({ s, d }: { s: Standing; d: Definition }) {
   const edited = useSignal<EditedCell[] | undefined>(undefined); // a copy, because the rows below the dialog stay live
   const edit =
     s.view.kind === "table" && s.view.stream === name && may("write") ? (cells: EditedCell[]) => (edited.value = cells) : undefined;
-  const windowed = s.view.kind !== "table" && (/\bwindow_start\b/i.test(d.statement) || d.statement === "");
   const page = useResource(async (abort): Promise<Page> => {
     asked.value;
     const q = query.value;
@@ -61,11 +65,12 @@ export function Rows({ s, d }: { s: Standing; d: Definition }) {
         : "";
     const offset = pageSize * (pageNow() - 1);
     changed.value = 0;
+    const { items, windowed } = await selectOf(s, d, abort);
     const a = await tokens(
-      `SELECT ${await itemsOf(name, d, abort)} FROM ${ident(name)}${where}${windowed ? " ORDER BY window_start DESC" : ""} LIMIT ${pageSize + 1} OFFSET ${offset}`,
+      `SELECT ${items} FROM ${ident(name)}${where}${windowed ? " ORDER BY window_start DESC" : ""} LIMIT ${pageSize + 1} OFFSET ${offset}`,
       { signal: abort },
     );
-    return { columns: a.columns, rows: a.rows.slice(0, pageSize), more: a.rows.length > pageSize, offset };
+    return { columns: a.columns, rows: a.rows.slice(0, pageSize), more: a.rows.length > pageSize, offset, windowed };
   });
   // What is known of the view is new: it has been made anew, or the server has room again.
   useEffect(() => {
@@ -134,7 +139,7 @@ export function Rows({ s, d }: { s: Standing; d: Definition }) {
       )}
       <section class="panel">
         <div class="panel-head">
-          <h2>{window ? "Rows of this window" : windowed ? "Rows, newest windows first" : "Rows"}</h2>
+          <h2>{window ? "Rows of this window" : page.data.value?.windowed ? "Rows, newest windows first" : "Rows"}</h2>
           <span class="changing" role="status">
             {ended.value ? (
               <Status tone="err">{ended.value}</Status>
