@@ -72,6 +72,20 @@ void make_registers(std::string& sketch) {
         raise_register(entry, sketch);
 }
 
+void add_entry(std::uint32_t entry, std::string& sketch) {
+    if (has_registers(sketch)) return raise_register(entry, sketch);
+    if (sketch.empty()) sketch = few_head;
+    const std::span<const le32> all = entries(sketch);
+    const auto found = std::ranges::partition_point(all, [entry](std::uint32_t one) { return one < entry; });
+    if (found != all.end() && std::uint32_t{*found} == entry) return;
+    if (all.size() < hll_hashes_max) {
+        sketch.insert(head_bytes + static_cast<std::size_t>(found - all.begin()) * sizeof(le32), bytes_of(le32(entry)));
+    } else {
+        make_registers(sketch);
+        raise_register(entry, sketch);
+    }
+}
+
 // It works on copies, which the compiler knows not to overlap, and so uses vector instructions.
 void raise_registers(std::string_view from, std::string& into) {
     std::array<std::uint8_t, 256> ranks{};
@@ -116,20 +130,7 @@ bool is_hll(std::string_view bytes) {
 }
 
 void add_to_hll(const Value& value, std::string& sketch) {
-    if (value.type == ValueType::null) return;
-    const std::uint32_t entry = hll::entry_of(hll::hash_of(value));
-    if (hll::has_registers(sketch)) return hll::raise_register(entry, sketch);
-    if (sketch.empty()) sketch = hll::few_head;
-    const std::span<const le32> all = hll::entries(sketch);
-    const auto found = std::ranges::partition_point(all, [entry](std::uint32_t one) { return one < entry; });
-    if (found != all.end() && std::uint32_t{*found} == entry) return;
-    if (all.size() < hll_hashes_max) {
-        sketch.insert(hll::head_bytes + static_cast<std::size_t>(found - all.begin()) * sizeof(le32),
-                      bytes_of(le32(entry)));
-    } else {
-        hll::make_registers(sketch);
-        hll::raise_register(entry, sketch);
-    }
+    if (value.type != ValueType::null) hll::add_entry(hll::entry_of(hll::hash_of(value)), sketch);
 }
 
 void merge_hlls(std::string_view from, std::string& into) {
@@ -138,9 +139,11 @@ void merge_hlls(std::string_view from, std::string& into) {
         if (!hll::has_registers(into)) hll::make_registers(into);
         return hll::raise_registers(from, into);
     }
-    if (hll::has_registers(into)) {
+    // A query may merge a million small sketches, which must not each copy a long list.
+    constexpr std::size_t size_ratio = 16;
+    if (hll::has_registers(into) || from.size() * size_ratio < into.size()) {
         for (const std::uint32_t entry : hll::entries(from))
-            hll::raise_register(entry, into);
+            hll::add_entry(entry, into);
         return;
     }
     const std::span<const le32> a = hll::entries(into), b = hll::entries(from);

@@ -66,6 +66,10 @@ TEST_CASE("the bytes of a sketch depend only on its set of values") {
         for (std::int64_t n = 2 * count - 1; n >= 0; --n)
             add_to_hll(Value::of(n % count), backwards);
         REQUIRE(backwards == whole);
+        std::string in_small_parts;
+        for (std::int64_t first = 0; first < count; first += 5)
+            merge_hlls(sketch_of_range(first, std::min(count, first + 7)), in_small_parts);
+        REQUIRE(in_small_parts == whole);
         for (int round = 0; round < 4; ++round) {
             const auto cut = static_cast<std::int64_t>(chance.next() % static_cast<std::uint64_t>(count + 1));
             std::string left = sketch_of_range(0, cut), right = sketch_of_range(cut - cut / 3, count);
