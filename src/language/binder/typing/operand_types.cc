@@ -353,8 +353,22 @@ class Check {
         for (std::size_t i = 0; i < node.args.size(); ++i)
             if (const std::optional<Operation> operation = operation_for(function->parameters.at(i)))
                 operand(*operation, *node.args[i], taker);
+        sketches(node);
         const bool compares = function->parameters.at(0) == types::Takes::ordered || node.text == "nullif";
         all_pairs(compares ? rank : choose, branches_of(node), taker);
+    }
+
+    // No type tells a sketch from another BLOB.
+    void sketches(const Node& call) {
+        const Node& value = *call.args[0];
+        if (call.text == "hll" && value.type.is(of::blob) &&
+            (value.kind == Kind::column || value.calls({"hll", "hll_merge"})))
+            doubt(
+                "hll() gets a BLOB, and would count each sketch as one value; to unite sketches, write hll_merge(x). "
+                "To count other BLOBs, write hll(CAST(x AS BLOB))");
+        if (call.text == "hll_count" && value.calls({"min", "max"}))
+            doubt(value.text, "() compares the bytes of sketches, and not their counts; write ", value.text,
+                  "(hll_count(x)), or hll_count(hll_merge(x)) for all values");
     }
 
     void choice(const Node& node) {
