@@ -9,10 +9,10 @@ CREATE MATERIALIZED VIEW days AS
   FROM hours GROUP BY day KEEP FOREVER;
 CREATE MATERIALIZED VIEW by_g AS SELECT g, hll_count(hll_merge(us)) AS n FROM hours GROUP BY g;
 CREATE MATERIALIZED VIEW typed AS
-  SELECT hll(r) AS r, hll(m) AS m, hll(us) AS us, hll(j) AS j, hll(j ->> 'a') AS a, hll(CAST(b AS BLOB)) AS b, hll((g, u)) AS pair
+  SELECT hll(r) AS r, hll(m) AS m, hll(us) AS us, hll(j) AS j, hll(j ->> 'a') AS a, hll(encode(b, 'hex')) AS b, hll((g, u)) AS pair
   FROM s;
 CREATE MATERIALIZED VIEW stepped AS
-  SELECT hll(r) AS r, hll(m) AS m, hll(us) AS us, hll(j) AS j, hll(j ->> 'a') AS a, hll(CAST(b AS BLOB)) AS b, hll((g, u)) AS pair
+  SELECT hll(r) AS r, hll(m) AS m, hll(us) AS us, hll(j) AS j, hll(j ->> 'a') AS a, hll(encode(b, 'hex')) AS b, hll((g, u)) AS pair
   FROM (SELECT * FROM s WHERE n > 0);
 CREATE MATERIALIZED VIEW visits AS
   SELECT window_start, hll_count(hll(u)) AS n FROM SESSION(s, 2h) GROUP BY window_start;
@@ -58,7 +58,7 @@ SELECT hll_count(r) AS r, hll_count(m) AS m, hll_count(us) AS us, hll_count(j) A
 --> r | m | us | j | a | b | pair
 --> 3 | 3 | 2  | 3 | 2 | 2 | 5
 SELECT count(*) AS n FROM (SELECT * FROM typed UNION SELECT * FROM stepped
-  UNION SELECT hll(r), hll(m), hll(us), hll(j), hll(j ->> 'a'), hll(CAST(b AS BLOB)), hll((g, u)) FROM s);
+  UNION SELECT hll(r), hll(m), hll(us), hll(j), hll(j ->> 'a'), hll(encode(b, 'hex')), hll((g, u)) FROM s);
 --> n
 --> 1
 SELECT (SELECT hll_merge(us) FROM days) = (SELECT hll(u) FROM s) AS is_same;

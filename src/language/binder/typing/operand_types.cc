@@ -365,7 +365,7 @@ class Check {
             (value.kind == Kind::column || value.calls({"hll", "hll_merge"})))
             doubt(
                 "hll() gets a BLOB, and would count each sketch as one value; to unite sketches, write hll_merge(x). "
-                "To count other BLOBs, write hll(CAST(x AS BLOB))");
+                "To count other BLOBs, write hll(encode(x, 'hex'))");
         if (call.text == "hll_count" && value.calls({"min", "max"}))
             doubt(value.text, "() compares the bytes of sketches, and not their counts; write ", value.text,
                   "(hll_count(x)), or hll_count(hll_merge(x)) for all values");
