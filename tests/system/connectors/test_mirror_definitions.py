@@ -33,7 +33,8 @@ def test_definitions_print_the_mirrors_that_differ_from_new_ones():
         t.here("ALTER TABLE @_migrated RENAME COLUMN cost TO amount")
         printed = server.cli("definitions")
         assert re.search(rb"column amount of s_migrated would get no values.*'\$\.cost'", printed.stderr), printed
-        script = edited(printed.stdout.decode(), "amount INTEGER FROM '$.price'", "amount INTEGER FROM '$.cost'")
+        script = edited(printed.stdout.decode(), "amount INTEGER BITS 32 FROM '$.price'",
+                        "amount INTEGER BITS 32 FROM '$.cost'")
         t.here("DROP SOURCE @")
         with Server(env=settings(None, pg=postgres.url)) as new:
             applies(new, script)

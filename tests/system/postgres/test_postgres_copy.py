@@ -38,7 +38,7 @@ def test_postgres_copy_reads_back_what_copy_to_writes() -> None:
                                      [(*row[:5], row[5] and '{"a": [1]}', *row[6:]) for row in rows])
         odd = "(FORMAT csv, DELIMITER ';', ESCAPE '!', NULL 'nil')"
         for i, options in enumerate(("", "CSV HEADER", odd, "BINARY")):
-            session.execute(KINDS[:-1].replace("kinds", f"k{i}") + more)
+            server.sql(KINDS[:-1].replace("kinds", f"k{i}") + more)
             with session.cursor().copy(f"COPY kinds TO STDOUT {options}") as out:
                 data = b"".join(out)
             with session.cursor().copy(f'COPY weir."public".k{i} FROM STDIN {options}') as stream:
