@@ -23,6 +23,8 @@ def test_postgres_advice_quotes_the_clients_sql_and_can_be_pasted() -> None:
         session.execute("INSERT INTO s VALUES (1, 4, 'a', '2026-03-02T02:00:00Z')")
         assert session.execute("SELECT day::text FROM days").fetchall() == [("2026-03-01",)]
         assert 'any_value(x."k")' in refusal("SELECT x.at::date, x.k FROM s x GROUP BY 1")
+        assert "ORDER BY max(at)" in refusal("SELECT DISTINCT k FROM s ORDER BY at")
+        assert session.execute("SELECT DISTINCT c.oid::regclass FROM pg_class c ORDER BY c.oid::regclass").fetchall()
         assert "no condition connects names" in refusal("SELECT name FROM s JOIN names ON s.id = s.n")
         assert refusal("CREATE STREAM drawn AS SELECT random() AS r FROM s").startswith("random() is not allowed")
         assert "approx_quantile(n / 2, 0.5)" in refusal(

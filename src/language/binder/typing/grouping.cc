@@ -216,8 +216,11 @@ void warn_of_loose_column(TypedTree& typed, std::string_view name) {
 
 void warn_of_distinct_order(TypedTree& typed, const Scope& scope, const syntax::Select& select,
                             std::span<const syntax::Sort> order_by, IsAggregate is_aggregate) {
+    const auto hides_inputs = [](const syntax::Item& item) {
+        return item.value == nullptr || contains(*item.value, &syntax::Expr::query);
+    };
     if (!select.is_distinct || !select.distinct_on.empty() || order_by.empty() ||
-        std::ranges::count(select.items, nullptr, &syntax::Item::value) > 0)
+        std::ranges::any_of(select.items, hides_inputs))
         return;
     const GroupedColumns distinct(typed.tree(), scope, select, is_aggregate, {}, true);
     for (const syntax::Sort& sort : order_by)

@@ -406,6 +406,7 @@ std::optional<Value> Translator::listed_call(const Expr& expr, Values& args, Sco
     if (expr.text == "random" && args.empty()) {
         if (draws_.empty()) draws_ = sql::draw_numbers(tree_);
         const std::size_t draw = draws_.try_emplace(expr.token, expr.token).first->second;  // FROM has no such node
+        note_respelling("weir_random()", expr.span);
         return made(concat("ifnull(weir_random(), ", draw, ")"), Type::float8);
     }
     if (is_flow() && has_word("bool_and bool_or every", expr.text) && args.size() == 1) {  // views lack these

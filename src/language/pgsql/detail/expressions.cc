@@ -126,8 +126,6 @@ Value Translator::expression(const Expr& expr, Scope& scope) {
     hold_as_local_time(expr, value);
     value.token = expr.bare().span.first;
     if (!value.constant && expr.kind != Kind::parentheses) note_respelling(value.sql, expr.span);
-    if (expr.kind == Kind::call && expr.args.empty() && value.sql.starts_with("weir_"))  // errors omit its arguments
-        note_respelling(value.sql.substr(0, value.sql.find('(')) + "()", expr.span);
     return is_within_limits(expr.token, value.sql.size()) ? value : Value();
 }
 
