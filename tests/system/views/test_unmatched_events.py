@@ -169,6 +169,11 @@ def test_delete_reaches_kept_and_resent_events() -> None:
     with Server() as server:
         define(server)
         order(server, (1, 1), (2, 1), (4, 1), (8, 1))
+        create(server, "behind", "SELECT name, count(*) AS n FROM named GROUP BY 1")
+        for name in "named", "behind":
+            note = server.sql(f"DELETE FROM {name} WHERE name = 'c1' CASCADE")[0][3]
+            assert "4 events without a partner, which named can still join. Delete them from orders" in note
+        server.sql("DROP MATERIALIZED VIEW behind")
         server.sql("DELETE FROM orders WHERE id = 1 REBUILD")
         server.sql("DELETE FROM orders WHERE who = 'person-2-q7' CASCADE")
         check(server, [], 2)

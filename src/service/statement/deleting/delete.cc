@@ -76,6 +76,7 @@ class Deletion {
         TRY(statement_.rebuilds ? search_rebuilt() : search_below());
         warn_of_refreshed();
         note_emptied_table();
+        TRY(search_.note_unmatched_events(*all_, parts_[0].doomed));
         TRY(search_answers());
         TRY(search_transactions());
         TRY(check_meaning());

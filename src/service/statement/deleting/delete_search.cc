@@ -160,6 +160,27 @@ Result<std::string> DeleteSearch::mask_note(const record::Stream& stream, bool f
                   hashes_ > 0 ? "that were stored without the hash" : "that an earlier MASK may have hashed", use_both);
 }
 
+// The condition may read the columns of a partner, so it cannot be tested on such an event.
+Status DeleteSearch::note_unmatched_events(const apply::Definitions& all, Doomed& target) {
+    std::set<ObjectId> upstream{target.id};
+    std::vector<std::string> names;
+    const std::vector<apply::ViewPtr> flows = all.flows_in_order();
+    for (auto flow = flows.rbegin(); flow != flows.rend(); ++flow) {
+        if (!upstream.contains((*flow)->id)) continue;
+        upstream.insert((*flow)->sources.begin(), (*flow)->sources.end());
+        if (!(*flow)->wrong_results.empty()) names.push_back(sql::quote_string((*flow)->name));
+    }
+    if (names.empty()) return {};
+    return look(
+        concat("SELECT view, sum(count), max(stream) FROM sys.omissions WHERE reason = 'no_partner' AND view IN (",
+               join_with(names, ", "), ") GROUP BY 1"),
+        [&target](const Values& row) {
+            append_all(target.note, target.note.empty() ? "not reached: " : ". Also not reached: ", row[1].integer,
+                       " events without a partner, which ", row[0].text, " can still join. Delete them from ",
+                       row[2].text.empty() ? "their stream" : row[2].text, " with CASCADE");
+        });
+}
+
 void DeleteSearch::note_counted_values(const apply::ViewDefinition& flow, Doomed& doomed) const {
     const Result<sql::CreateView> view = sql::stored_view(flow.statement);
     if (!view) return;

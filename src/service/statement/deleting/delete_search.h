@@ -123,6 +123,8 @@ class DeleteSearch {
     bool names_no_column() const { return names_.size() == names_.count("true"); }
     // Which events the condition may miss, because the stream has a value in clear or as a hash. Empty: none.
     Result<std::string> mask_note(const record::Stream& stream, bool found_none);
+    // Adds to the target's note if it, or a flow in front of it, keeps events that it has not joined yet.
+    Status note_unmatched_events(const apply::Definitions& all, Doomed& target);
     // Adds to the note if the state of `flow` may keep values of what goes, outside the groups that go.
     void note_counted_values(const apply::ViewDefinition& flow, Doomed& doomed) const;
     // Texts of the condition, and error messages of the dead letters that were found.
