@@ -59,6 +59,8 @@ DELETE FROM hours WHERE account = 'y';
 ALTER STREAM billable REBUILD WITH CURRENT TABLES;
 --> error: hours has lost rows to a DELETE
 ALTER MATERIALIZED VIEW hours REBUILD;
+--> error: would bring back
+ALTER MATERIALIZED VIEW hours REBUILD FROM RETAINED;
 DELETE FROM last_use WHERE account = 'y';
 ALTER TABLE last_use REBUILD;
 --> error: last_use has lost events to a DELETE

@@ -64,10 +64,10 @@ def test_a_group_goes_on_after_the_rebuilt_events() -> None:
 @pytest.mark.costly
 def test_a_sink_gets_each_event_once_and_a_view_s_sink_its_new_rows() -> None:
     with PostgresTarget() as postgres, Server(env=settings(None, out=postgres.url)) as server:
-        postgres.rows("CREATE TABLE events (n bigint, _partition integer, _offset bigint)")
+        postgres.rows("CREATE TABLE copies (n bigint, _partition integer, _offset bigint)")
         run(server, SOURCE, COPY.format(1),
             "CREATE MATERIALIZED VIEW seen AS SELECT n, count(*) AS c FROM d GROUP BY n",
-            "CREATE SINK events FROM d INTO out('events')", "CREATE SINK rows FROM seen INTO out('seen')",
+            "CREATE SINK events FROM d INTO out('copies')", "CREATE SINK rows FROM seen INTO out('seen')",
             "INSERT INTO s VALUES (1), (2)")
         assert "sink events" in refusal(server, COPY.format(10) + " REBUILD")
         script = f"{SOURCE}; {COPY.format(10)} REBUILD"
@@ -75,7 +75,7 @@ def test_a_sink_gets_each_event_once_and_a_view_s_sink_its_new_rows() -> None:
         applies(server, script + " CONSUMERS FROM NOW")
         wait_for(lambda: server.sql("SELECT lag FROM sys.sinks WHERE name = 'events'") == [[0]], "the sink is idle")
         run(server, "INSERT INTO s VALUES (3)", "ALTER SINK events RESEND MISSING EVENTS", "INSERT INTO s VALUES (4)")
-        becomes(lambda: postgres.rows("SELECT n FROM events ORDER BY 1"), ["1", "2", "30", "40"], "the events")
+        becomes(lambda: postgres.rows("SELECT n FROM copies ORDER BY 1"), ["1", "2", "30", "40"], "the events")
         becomes(lambda: postgres.rows("SELECT n FROM seen ORDER BY 1"), ["10", "20", "30", "40"], "the rows")
 
 
@@ -152,7 +152,7 @@ def test_the_sink_of_a_view_with_keep_passes_on_deletions_and_loses_their_dead_l
         wait_for(lambda: server.sql(letters) == [[2]], "the target refuses two rows")
         becomes(lambda: postgres.rows("SELECT n FROM h ORDER BY 1"), ["1", "2"], "the other rows")
         wait_for(lambda: server.sql("SELECT count(*) FROM h") == [[3]], "KEEP removes November")
-        server.sql("DELETE FROM u WHERE id IN ('a', 'b') REBUILD")
+        assert "KEEP has removed" in str(server.sql("DELETE FROM u WHERE id IN ('a', 'b') REBUILD"))
         becomes(lambda: postgres.rows("SELECT n FROM h"), ["1"], "the deletion")
         assert server.sql(letters) == [[1]]
         wait_for(lambda: not files_with(server, "erased-q7"), "the value is erased")

@@ -390,7 +390,7 @@ def test_view_columns_doctor_passes_flows_whose_events_have_all_expired():
         assert server.sql("SELECT s FROM total") == [[3]]
         assert "use ALTER MATERIALIZED VIEW" in refusal(
             server, "CREATE OR REPLACE MATERIALIZED VIEW total AS SELECT sum(v) AS m, max(v) AS s FROM e")
-        assert "Create another table" in refusal(
+        assert "add REBUILD" in refusal(
             server, "CREATE OR REPLACE TABLE latest AS SELECT v, ts FROM e WHERE v > 0 PRIMARY KEY (v)")
 
 

@@ -245,7 +245,7 @@ def test_a_derived_stream_is_followed_replaced_and_dropped_with_what_reads_it() 
         assert b"second" in server.request("GET", "/v1/streams/t/events?from=beginning&where=t.k='b'")[2]
         assert server.post("t", '{"k":"c"}')[1]["rejected"] == 1
 
-        server.sql("CREATE OR REPLACE STREAM d AS SELECT s.k, n, label FROM s LEFT JOIN t ON t.k = s.k FROM NOW")
+        server.sql("CREATE OR REPLACE STREAM d AS SELECT s.k, n, label FROM s LEFT JOIN t ON t.k = s.k KEEP RESULTS")
         send(server, [("s", [{"k": "a", "n": 3, "ts": T0 + MINUTE}])])
         server.kill()
         server.start()

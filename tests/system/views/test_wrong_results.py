@@ -31,6 +31,6 @@ def test_wrong_results_warn_after_a_restart_and_until_the_cure():
             assert "unknown time zone" in warnings_of(server, "earlier")
             assert warnings_of(server, "s") == warnings_of(server, "known") == ""
         server.sql("DELETE FROM s WHERE zone = 'Nowhere' KEEP RESULTS")
-        server.sql(large + " SEMANTICS 8")
+        server.sql(large + " FROM RETAINED SEMANTICS 8")
         server.sql("ALTER MATERIALIZED VIEW days REBUILD")
         wait_for(lambda: warnings_of(server, "above, days") == "", "the cure")

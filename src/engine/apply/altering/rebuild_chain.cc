@@ -107,7 +107,7 @@ Status Applier::Flows::check_rebuilt_flow(View& flow, const FlowPlan& plan, std:
                       " FROM RETAINED");
     if (flow.history.has_erased_groups)
         return refuse(" has lost rows to a DELETE, and those would come back. Delete their events too, and then run ",
-                      alter_view, " first");
+                      alter_view, " FROM RETAINED first");
     if (flow.plan.revision > 0 && TRY(starts_from_now(flow.kind, flow.name, flow.statement)))
         return refuse(
             " was created FROM NOW and altered since, so its first event is not known. First replace it by a view "

@@ -3,6 +3,7 @@
 #include "base/text.h"
 #include "binder/tokens.h"
 #include "catalog/pasts.h"
+#include "statement/deleting/reach.h"
 
 #include <algorithm>
 #include <numeric>
@@ -99,6 +100,24 @@ Status await_consumers(const Run& run, const std::string& name, ChainRebuild& re
         rebuild.read_offsets = std::accumulate(ends.begin(), ends.end(), rebuild.read_offsets);
     }
     return {};
+}
+
+void warn_of_old_rows(const Run& run, const std::string& name, Outcome& outcome) {
+    const auto present = run.context.catalog.snapshot();
+    const apply::ViewPtr first = present->flow(present->declared_name(name));
+    if (first == nullptr || !outcome.has_changed) return;
+    std::vector<std::string> views;
+    for (const apply::ViewPtr& flow : flows_behind(*present, first->id))
+        if (flow->as_table != nullptr && removes_old_rows(*flow->as_table))
+            views.push_back(sql::quote_string(flow->name));
+    if (views.empty()) return;
+    const Result<std::string> sinks = consumers_listed(
+        run, concat("SELECT 'sink ' || name FROM sys.sinks WHERE relation IN (", join_with(views, ", "), ")"));
+    if (sinks && !sinks.value().empty())
+        outcome.summary.value().warnings.emplace_back(
+            WarningCode::affects_connector,
+            concat("the rows that KEEP has removed from a view keep their old values in the target of ", sinks.value(),
+                   ". Correct them there"));
 }
 
 }  // namespace weir::statement

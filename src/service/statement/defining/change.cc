@@ -402,6 +402,7 @@ Outcome perform(const Run& run, const sql::CreateStream& as_written) {
     Outcome outcome = changed(run, catalog.create(create));
     if (const record::StreamPtr made = catalog.snapshot()->stream(create.name); made != nullptr && outcome.has_changed)
         std::ranges::move(warnings_of_columns(create, *made), std::back_inserter(outcome.summary.value().warnings));
+    if (rebuilds) warn_of_old_rows(run, create.name, outcome);
     if (writes) warn_of_doubts(run, as_written, outcome);
     if (!as_written.query) warn_of_unread_values(run, stream, create.name, outcome);
     if (as_written.query) warn_if_stopped(run, create.name, outcome);
@@ -517,7 +518,9 @@ Outcome perform(const Run& run, const sql::AlterStream& as_written) {
         if (auto refused = check_dependents(run, alter.name, "rebuilding ")) return std::move(*refused);
         TRY(check_disk_space(run.context));
         TRY(await_consumers(run, alter.name, *alter.rebuild));
-        return changed(run, run.context.catalog.alter(alter));
+        Outcome rebuilt = changed(run, run.context.catalog.alter(alter));
+        warn_of_old_rows(run, alter.name, rebuilt);
+        return rebuilt;
     }
     if (alter.schema_step) return perform_schema_step(run, std::move(alter));
     TRY(check_subject(run, alter.subject.value_or("")));

@@ -46,6 +46,7 @@
 namespace weir::statement {
 namespace {
 
+constexpr const char* removed_rows_note = "Not reached: the rows in its target that KEEP has removed from the view";
 constexpr std::size_t erased_keys_max = 100'000, erased_row_keys_max = 4000;  // in one entry
 constexpr std::chrono::seconds deletion_entry_patience{30};
 constexpr std::int64_t purge_patience_us = 30'000'000;
@@ -409,9 +410,7 @@ class Deletion {
             doomed.note = connector.is_source   ? "not reached: the system that it reads. Delete there, too"
                           : relation.is_table() ? "its dead letters. It passes the deletions on, except to files"
                                                 : "its dead letters. Not reached: what it has written to its target";
-            if (!connector.is_source && relation.view && relation.view->keep_ms >= 0 &&
-                relation.view->keep_ms != record::retain_forever_ms)
-                doomed.note += ". Not reached: the rows in its target that KEEP has removed from the view";
+            if (!connector.is_source && removes_old_rows(relation)) append_all(doomed.note, ". ", removed_rows_note);
             if (!found) doomed.note += ". Not all dead letters were searched: " + found.error().detail;
             const bool drops_errors = !connector.is_source && (of.count > 0 || !letters.empty());
             const auto erase = [this, in = std::move(connector.erase), letters, drops_errors] {
@@ -634,6 +633,9 @@ class Deletion {
     // A sink's dead letter is a copy of a row, so it goes if the correction changes or removes that row.
     Status watch_letters(const apply::ViewDefinition& view) {
         for (ConnectorCopies& sink : sinks_of(view.id)) {
+            if (removes_old_rows(*view.as_table))
+                add_note(run_.caller.streams.is_limited() ? "" : sink.name, "sink",
+                         concat("it passes the changes on. ", removed_rows_note));
             if (sink.letters.empty() || statement_.is_explained) continue;
             const std::vector<std::int64_t> before = TRY(letters_with_rows(run_, *view.as_table, sink));
             parts_.push_back({.doomed = {.name = run_.caller.streams.is_limited() ? "" : sink.name,

@@ -51,4 +51,9 @@ std::string repeat_note(const apply::ViewDefinition& flow);
 // Returns the flows that join their events with this relation on arrival, directly or through row views.
 std::vector<apply::ViewPtr> joiners_on_arrival(const apply::Definitions& all, ObjectId relation);
 
+// Whether it is a view whose KEEP removes rows. Those stay in the targets of its sinks.
+inline bool removes_old_rows(const record::Stream& relation) {
+    return relation.view && relation.view->keep_ms >= 0 && relation.view->keep_ms != record::retain_forever_ms;
+}
+
 }  // namespace weir::statement
