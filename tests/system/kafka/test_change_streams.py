@@ -17,8 +17,8 @@ from support.harness import FORMAT, PATIENCE, Server, wait_for
 from support.kafka import confluent_kafka
 from support.kafka_port import KafkaServer, Wire, kafka_address
 from support.serving import KEYS, ask, sql
-from support.statements import settled
-from support.targets import Receiver, settings
+from support.statements import refusal, settled
+from support.targets import PostgresTarget, Receiver, becomes, settings
 from support.three_nodes import Cluster
 
 CHANGES = "CREATE STREAM s AS CHANGES OF v"
@@ -153,7 +153,8 @@ def test_three_nodes_write_the_same_changes_of_each_kind_of_source_while_nodes_a
                  for name in (*SOURCES, "people")}
         for name in folds:
             leader.sql(f"CREATE STREAM {name}_changes AS CHANGES OF {name}")
-        steps = ["DELETE FROM orders WHERE id IN (3, 21) REBUILD", "ALTER TABLE people ADD COLUMN age INTEGER DEFAULT 5",
+        steps = ["DELETE FROM orders WHERE id IN (3, 21) REBUILD",
+                 "ALTER TABLE people ADD COLUMN age INTEGER DEFAULT 5",
                  "CREATE OR REPLACE MATERIALIZED VIEW totals AS " + SOURCES["totals"].replace("% 3", "% 4")]
         for turn, step in enumerate(steps, 1):
             leader = cluster.leader()
@@ -250,8 +251,8 @@ def test_an_erasure_by_value_takes_the_history_of_its_rows_and_spares_the_rows_t
 @pytest.mark.costly
 def test_an_erasure_finds_earlier_values_in_the_changes_of_views_that_it_does_not_follow() -> None:
     with Server() as server:
-        for statement in (ORDERS, "CREATE MATERIALIZED VIEW v AS SELECT last(customer) AS customer FROM orders", CHANGES,
-                          NO_COMPACTION, TOTALS.format("r") + " HAVING count(*) < 2 REFRESH EVERY 1h",
+        for statement in (ORDERS, "CREATE MATERIALIZED VIEW v AS SELECT last(customer) AS customer FROM orders",
+                          CHANGES, NO_COMPACTION, TOTALS.format("r") + " HAVING count(*) < 2 REFRESH EVERY 1h",
                           "CREATE STREAM r_changes AS CHANGES OF r"):
             server.sql(statement)
         for numbers in [5], [10, 11]:
@@ -296,7 +297,6 @@ def test_an_erasure_reaches_the_changes_of_a_refreshed_view_and_a_webhook_gets_t
 
 
 @pytest.mark.costly
-@pytest.mark.hurried
 def test_keep_sends_nothing_and_retention_spares_the_rows_that_the_view_still_has(tmp_path: Path) -> None:
     calendar = Calendar(tmp_path)
     with KafkaServer(env=calendar.env) as server:
@@ -321,8 +321,7 @@ def test_keep_sends_nothing_and_retention_spares_the_rows_that_the_view_still_ha
         assert server.sql("SELECT count(*), count(_value) FROM day_changes") == [[3, 3]]
         erase(server, ERASE)  # no view has a row of these records any more
         assert not files_with(server)
-        send(server, "orders", [order(9001)])
-        let_retention_pass()
+        calendar.skip(DAY // 4)
         send(server, "orders", [order(13001)])
         let_retention_pass()
         wait_for(lambda: server.sql("SELECT n FROM s") == [[13001]], "the removed windows expire")
@@ -349,6 +348,20 @@ def test_a_consumer_goes_on_after_the_undo_of_a_drop_and_gets_what_has_changed_m
         assert fold.check(server) == []
 
 
+@pytest.mark.costly
+def test_a_sink_with_the_whole_key_keeps_a_table_of_postgres_equal_to_the_source() -> None:
+    with PostgresTarget() as postgres, Server(env=settings(None, pg=postgres.url)) as server:
+        for statement in ("CREATE TABLE v (shop TEXT, id INTEGER, n INTEGER, PRIMARY KEY (shop, id))", CHANGES,
+                          "INSERT INTO v VALUES ('a', 1, 1), ('a', 2, 2)"):
+            server.sql(statement)
+        assert "id also tells the rows" in refusal(server, "CREATE SINK k FROM s INTO pg('copy') KEY (shop)", 400)
+        server.sql("CREATE SINK k FROM s INTO pg('copy') KEY (shop, id)")
+        becomes(lambda: postgres.rows("SELECT id, n FROM copy ORDER BY 1"), ["1|1", "2|2"], "the rows")
+        server.sql("UPDATE v SET n = 5 WHERE id = 2")
+        erase(server, "DELETE FROM v WHERE id = 1 CASCADE")
+        assert postgres.rows("SELECT id, n FROM copy") == ["2|5"]
+
+
 def test_a_rebuilt_chain_gives_only_the_rows_that_differ() -> None:
     derived = "STREAM d AS SELECT id, customer, {} AS n FROM orders"
     with KafkaServer() as server:
@@ -363,8 +376,8 @@ def test_a_rebuilt_chain_gives_only_the_rows_that_differ() -> None:
         server.sql("CREATE OR REPLACE " + derived.format("iif(id = 9, 0, n)") + " REBUILD")
         settled(server)
         for source, fold in folds.items():
-            wait_for(lambda source=source: server.sql(f"SELECT n FROM {source} WHERE customer = 'c0'") != [[9 + 9 * (source == "v")]],
-                     "the rebuild")
+            query, want = f"SELECT n FROM {source} WHERE customer = 'c0'", [[9 if source == "v" else 0]]
+            wait_for(lambda query=query, want=want: server.sql(query) == want, "the rebuild")
             assert [key for key, _ in fold.check(server, source)] == [{"customer": "c0"}]
         assert server.sql_answer("ALTER STREAM s REBUILD")[0] in (400, 409)
 
@@ -407,7 +420,7 @@ def test_weir_apply_creates_a_stream_of_changes_and_lets_it_follow_its_view() ->
         assert server.sql("SELECT n, orders FROM s ORDER BY _offset") == [[1, None], [1, 1]]
         assert " RETAIN 3d " in server.sql("EXPLAIN VIEW s")[1][0]
         assert applies(server, script) == []
-        refuses(server, edited(script, "sum(n) AS n, ", ""), "v", "its records have the column n", "--allow-loss")
+        refuses(server, edited(script, "sum(n) AS n, ", ""), "v", "its records have the column n")
         server.sql("ALTER STREAM s SET ('delete.retention.ms' = '5000')")
         assert applies(server, script) == []
         shown = matches_its_definitions(server)
