@@ -47,6 +47,11 @@ CREATE MATERIALIZED VIEW total AS SELECT sum(pieces) AS pieces FROM s;
 CREATE MATERIALIZED VIEW total AS SELECT sum(pieces) AS pieces FROM s REFRESH EVERY 1h;
 --> error: would count a row many times
 CREATE MATERIALIZED VIEW warnings AS SELECT count(*) AS warnings FROM low;
+--> error: would count a row many times
+CREATE TABLE last_low AS SELECT id, pieces FROM low PRIMARY KEY (id);
+CREATE MATERIALIZED VIEW warnings AS SELECT count(*) AS warnings FROM last_low;
+ALTER STREAM s SET ('cleanup.policy' = 'delete');
+--> error: must keep the last record of each row
 CREATE STREAM t AS CHANGES OF low;
 --> error: low is a stream
 CREATE STREAM t AS CHANGES OF nothing_at_all;

@@ -173,6 +173,9 @@ Result<sql::CreateStream> settle_changes(sql::CreateStream statement, const sql:
         schema.topic_configs.try_emplace("max.compaction.lag.ms", compaction_lag_ms_max);
         retain_as_kept(statement, *source);
     }
+    if (!schema.needs_keys())
+        return refusal_at(-1, statement.name,
+                          " must keep the last record of each row: leave its columns and settings out");
     statement.is_protected = statement.is_protected || (replaces && present->is_protected);
     statement.omitted = {};
     statement.check_places.clear();

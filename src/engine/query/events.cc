@@ -21,6 +21,10 @@
 namespace weir::query {
 namespace {
 
+std::string deleted_key_of(const record::Record& record) {
+    return std::string(!record.has_value && record::reads_tombstones(record.reader) ? record.key : "");
+}
+
 constexpr std::size_t open_partitions_max = 16;    // each open reader keeps a block of up to 1 MiB
 constexpr std::uint32_t events_max = 10'000;       // of one page, whatever the caller asks for
 constexpr std::uint32_t plan_events_max = 65'536;  // of one plan
@@ -51,11 +55,12 @@ class PageReader {
                 offset = record->offset;
                 const auto taken = static_cast<std::uint64_t>(offset - batch.from_offset);
                 if (is_full) return taken;
-                bytes += record->value.size();
+                bytes += record->has_value ? record->value.size() : record->key.size();
                 const Cursor cursor{page_.next.shard, batch.index, batch.ordinal + static_cast<std::uint32_t>(taken),
                                     page_.next.log};
                 page_.events.push_back({cursor, batch.partition, offset, batch.append_time_ms,
-                                        std::string(record->value), !record->has_value, record->timestamp_ms});
+                                        std::string(record->value), !record->has_value, record->timestamp_ms,
+                                        deleted_key_of(*record)});
             }
             return static_cast<std::uint64_t>(batch.to_offset - batch.from_offset);
         }));
@@ -107,9 +112,9 @@ class PageReader {
             }
             const record::Record* const record = TRY(first_in(batch->partition, offset, offset + 1));
             if (record == nullptr) continue;
-            bytes += record->value.size();
+            bytes += record->has_value ? record->value.size() : record->key.size();
             page.events.push_back({cursor, batch->partition, offset, batch->append_time_ms, std::string(record->value),
-                                   !record->has_value, record->timestamp_ms});
+                                   !record->has_value, record->timestamp_ms, deleted_key_of(*record)});
         }
         page.skipped.events += gone;
         return page;
@@ -189,8 +194,9 @@ class PageReader {
             if (record == nullptr) return {};  // it was removed meanwhile
             events[i].value = record->value;
             events[i].is_null = !record->has_value;
+            events[i].deleted_key = deleted_key_of(*record);
             events[i].timestamp_ms = record->timestamp_ms;
-            bytes += events[i].value.size();
+            bytes += events[i].value.size() + events[i].deleted_key.size();
             if (bytes > query_.bytes_max) return {};
         }
         page.events = std::move(events);

@@ -40,6 +40,7 @@ struct Event {
     std::string value;              // the event's bytes as sent
     bool is_null = false;           // a Kafka record without a value
     std::int64_t timestamp_ms = 0;  // of its record: the event time, or else the arrival
+    std::string deleted_key = {};   // of a tombstone
 };
 
 // What stood behind the cursor that was asked for, and that retention took before it could be read.

@@ -572,6 +572,9 @@ Status check_change(const CreateStream& from, const CreateStream& to, bool chang
         return refuse(from.query ? "it must keep its AS SELECT" : "events are sent to it, so it cannot have AS SELECT");
     if (from.query && to.query && from.query->is_changes != to.query->is_changes)
         return refuse("it must go on reading " + from.query->stream + " in the same way");
+    if (to.query && to.query->is_changes && !now.needs_keys())
+        return make_error(Errc::conflict, to.name,
+                          " must keep the last record of each row, so its 'cleanup.policy' needs 'compact'");
     if (from.query && to.query && from.query->stream != to.query->stream)
         return refuse("it must go on reading " + from.query->stream);
     // Apply checks that a table AS SELECT has only gained items.

@@ -266,6 +266,24 @@ def test_an_erasure_finds_earlier_values_in_the_changes_of_views_that_it_does_no
 
 
 @pytest.mark.costly
+@pytest.mark.parametrize("condition", ["id = 1", "email = 'new.q7@example.com'"])
+def test_an_erasure_takes_the_tombstone_of_an_earlier_address_whose_key_http_readers_get(condition: str) -> None:
+    with Server() as server:
+        for statement in ("CREATE TABLE p (id INTEGER PRIMARY KEY, email TEXT)",
+                          "CREATE MATERIALIZED VIEW v AS SELECT email, count(*) AS n FROM p GROUP BY email", CHANGES,
+                          "INSERT INTO p VALUES (1, 'old.q7@example.com'), (2, 'bob')",
+                          "UPDATE p SET email = 'new.q7@example.com' WHERE id = 1"):
+            server.sql(statement)
+        assert server.sql("SELECT count(*) FROM s") == [[4]]
+        for target in "events?from=beginning", "events?from=beginning&where=n+IS+NULL":
+            last = json.loads(server.request("GET", "/v1/streams/s/" + target)[2])["events"][-1]
+            assert (last["key"], last["value"]) == ({"email": "old.q7@example.com"}, None)
+        assert b'{"email":"old.q7@example.com","_deleted":true}' in server.cli("tail", "s").stdout
+        erase(server, f"DELETE FROM p WHERE {condition} CASCADE")
+        assert not files_with(server, ".q7") and server.sql("SELECT * FROM s") == [["bob", 1]]
+
+
+@pytest.mark.costly
 def test_a_tombstone_outlasts_an_erasure_until_a_group_that_was_away_has_read_it() -> None:
     with KafkaServer() as server:
         for statement in ORDERS, TOTALS.format("v"), CHANGES, NO_COMPACTION:

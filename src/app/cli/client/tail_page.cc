@@ -53,9 +53,12 @@ Result<TailEvent> parse_tail_event(std::string_view text) {
     const auto number = [&](const char* key) {
         return integer_of(parse_or_null(raw_member(members.value(), key)), -1);
     };
+    std::string value = text_of(raw_member(members.value(), "value"));
+    // A tombstone is shown as a webhook gets it.
+    if (const std::string key = text_of(raw_member(members.value(), "key")); key.ends_with('}'))
+        value = concat(key.substr(0, key.size() - 1), key == "{}" ? "" : ",", "\"_deleted\":true}");
     return TailEvent{text_of(raw_member(members.value(), "cursor")), number("partition"), number("offset"),
-                     text_of(raw_member(members.value(), "append_time")),
-                     text_of(raw_member(members.value(), "value"))};
+                     text_of(raw_member(members.value(), "append_time")), std::move(value)};
 }
 
 Result<TailPage> parse_tail_page(std::string_view body) {

@@ -8,6 +8,7 @@
 #include "planner/change_stream.h"
 
 #include <algorithm>
+#include <set>
 #include <vector>
 
 namespace weir::apply {
@@ -17,6 +18,25 @@ Status Applier::Flows::send_changes_again(View& view) {
     if (view.stopped()) return {};
     TRY(view.changes->remove_all());
     return seed(view);
+}
+
+// A derived stream passes the versions on, while a table keeps one of each key.
+Status Applier::Flows::check_no_versions(const View& view, const FlowPlan& plan) const {
+    for (const record::StreamPtr& source : plan.queried.value_or(plan.inputs)) {
+        std::set<ObjectId> met{source->id};
+        for (std::vector waiting{source->id}; !waiting.empty();) {
+            const auto feeder = self_.views_.find(waiting.back());
+            waiting.pop_back();
+            if (feeder == self_.views_.end() || feeder->second->kind != FlowKind::stream) continue;
+            for (const Stream* input : feeder->second->inputs)
+                if (met.insert(input->def->id).second) waiting.push_back(input->def->id);
+            if (feeder->second->changes == nullptr) continue;
+            const std::string& rows = feeder->second->followed.at(0)->name;
+            return make_error(Errc::invalid_argument, source->name, " has a record for each version of a row of ", rows,
+                              ", so ", view.name, " would count a row many times. Read ", rows, " instead");
+        }
+    }
+    return {};
 }
 
 Status Applier::Flows::adopt_changes(View& view) {
@@ -46,7 +66,7 @@ Status Applier::Flows::extend_change_streams(const View& source, bool has_other_
         const Status extended = [&]() -> Status {
             const sql::CreateStream present = TRY(stored_stream(def->name, def->statement));
             sql::CreateStream next = TRY(settle_changes(present, &present, find_by_name()));
-            if (has_other_keep && def->schema.needs_keys()) retain_as_kept(next, *source.shape());
+            if (has_other_keep) retain_as_kept(next, *source.shape());
             if (sql::definition(next) == sql::definition(present)) return {};
             log::DefineStream define{def->id, def->version + 1, def->name, sql::definition(next)};
             define.author.text = concat("-- ", def->name, " follows the new definition of ", source.name);
@@ -65,7 +85,7 @@ Status Applier::Flows::extend_change_streams(const View& source, bool has_other_
 
 // RETAIN counts from a record's arrival, and KEEP by event time. A row that the view still has must keep its record.
 Result<std::int64_t> Applier::Flows::first_needed_offset(const Stream& stream) {
-    if (stream.flow == nullptr || stream.flow->changes == nullptr || !stream.def->schema.needs_keys()) return INT64_MAX;
+    if (stream.flow == nullptr || stream.flow->changes == nullptr) return INT64_MAX;
     return stream.flow->changes->first_needed_offset();
 }
 

@@ -185,6 +185,7 @@ class Applier::Flows {
     Status extend_change_streams(const View& source, bool has_other_keep = false);  // after its definition has changed
     Status follow_own_columns(Stream& stream, const record::Schema& before);        // the same
     Status send_changes_again(View& view);
+    Status check_no_versions(const View& view, const FlowPlan& plan) const;  // its errors are answers
     Status adopt_changes(View& view);  // that an undo has brought back; before seed()
     static Result<std::int64_t> first_needed_offset(const Stream& stream);  // INT64_MAX: retention may take all
 

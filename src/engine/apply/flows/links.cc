@@ -82,14 +82,7 @@ Status Applier::Flows::check_feeder(const View& view, const View& feeder) const 
 }
 
 Status Applier::Flows::check_inputs(const View& view, const FlowPlan& plan) const {
-    for (const record::StreamPtr& source : plan.queried.value_or(plan.inputs)) {
-        const auto feeder = self_.views_.find(source->id);
-        if (view.kind != FlowKind::view || feeder == self_.views_.end() || feeder->second->changes == nullptr) continue;
-        const std::string& rows = feeder->second->followed.at(0)->name;
-        return make_error(Errc::invalid_argument, source->name, " has a record for each version of a row of ", rows,
-                          ", so ", view.name, " would count a row many times. Read ", rows,
-                          " instead. To count changes, read a derived stream over ", source->name);
-    }
+    if (view.kind == FlowKind::view) TRY(check_no_versions(view, plan));
     for (const auto* sources : {&plan.inputs, &plan.tables}) {
         for (const record::StreamPtr& source : *sources) {
             const View* feeder = self_.streams_.at(source->id)->flow;

@@ -57,6 +57,9 @@ void append_event(std::string& out, const query::Event& event) {
     append_name(out, "value");
     if (event.is_null) {
         out += "null";
+        if (event.deleted_key.starts_with('{') && record::is_utf8(event.deleted_key) &&
+            record::is_json(event.deleted_key))
+            append_all(out, ",\"key\":", event.deleted_key);
     } else if (!record::is_utf8(event.value)) {  // a stream with ON ERROR KEEP takes any bytes
         out += '"';
         append_base64(out, event.value);

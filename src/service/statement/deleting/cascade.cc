@@ -148,7 +148,6 @@ Result<bool> DeleteSearch::matches_remaining_partner(const record::Stream& targe
     return false;
 }
 
-// Whether a row that the condition matches has an earlier version that it does not match.
 Result<bool> DeleteSearch::had_other_values(const record::Stream& target) {
     if (!target.is_table() || target.view) return false;
     const std::string key = qualified_list(deletion_.qualifier(), key_columns_of(target));

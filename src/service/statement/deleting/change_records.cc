@@ -55,22 +55,12 @@ Result<std::int64_t> ChangeRecords::number(const std::string& text) const {
     return value;
 }
 
-Result<std::int64_t> ChangeRecords::end_offset() const {
-    return number("SELECT coalesce(max(_offset) + 1, 0) FROM " + name_);
-}
-
-Result<std::set<std::string>> ChangeRecords::keys_from(std::int64_t offset) const {
-    std::set<std::string> keys;
-    TRY(read(concat("SELECT DISTINCT CAST(_key AS TEXT) FROM ", name_, " WHERE _offset >= ", offset),
-             [&keys](const auto& row) { keys.emplace(row[0].text); }));
-    return keys;
-}
-
-Result<ChangeRecords::Found> ChangeRecords::records_of(const std::set<std::string>& keys) const {
+Result<ChangeRecords::Found> ChangeRecords::records_of(const std::set<std::string>* keys) const {
     Found found;
-    const std::string text =
-        concat("SELECT _offset, _offset < max(_offset) OVER (PARTITION BY _key), _value IS NULL, (", is_expired_sql_,
-               ") IS TRUE FROM ", name_, " WHERE CAST(_key AS TEXT) IN (SELECT key FROM sys.sought_keys)");
+    const std::string all = concat(
+        "SELECT _offset AS place, _offset < max(_offset) OVER (PARTITION BY _key) AS is_old, "
+        "_value IS NULL AS is_gone, (",
+        is_expired_sql_, ") IS TRUE AS is_expired FROM ", name_);
     const auto add = [&found](const auto& row) {
         if (row[1].integer == 0 && row[2].integer != 0)
             found.tombstones.emplace_back(0, row[0].integer);
@@ -79,11 +69,15 @@ Result<ChangeRecords::Found> ChangeRecords::records_of(const std::set<std::strin
         else
             found.present_rows++;
     };
-    for (auto key = keys.begin(); key != keys.end();) {
-        query::TableRows sought{"sys.sought_keys", query::typed_columns("key TEXT"), {}};
-        for (std::size_t bytes = 0; key != keys.end() && bytes < sought_key_bytes_max; bytes += 16 + key++->size())
-            sought.rows.push_back({query::text_or_null(*key)});
-        TRY(read(text, add, &sought));
+    if (keys == nullptr) {
+        TRY(read(concat("SELECT * FROM (", all, ") WHERE is_old OR is_gone OR is_expired"), add));
+    } else {
+        for (auto key = keys->begin(); key != keys->end();) {
+            query::TableRows sought{"sys.sought_keys", query::typed_columns("key TEXT"), {}};
+            for (std::size_t bytes = 0; key != keys->end() && bytes < sought_key_bytes_max; bytes += 16 + key++->size())
+                sought.rows.push_back({query::text_or_null(*key)});
+            TRY(read(all + " WHERE CAST(_key AS TEXT) IN (SELECT key FROM sys.sought_keys)", add, &sought));
+        }
     }
     std::ranges::sort(found.outdated);
     std::ranges::sort(found.tombstones);

@@ -28,9 +28,7 @@ class ChangeRecords {
     // `run` outlives it.
     ChangeRecords(const Run& run, const apply::Definitions& all, const apply::ViewDefinition& stream);
 
-    Result<std::int64_t> end_offset() const;
-    Result<std::set<std::string>> keys_from(std::int64_t offset) const;
-    Result<Found> records_of(const std::set<std::string>& keys) const;
+    Result<Found> records_of(const std::set<std::string>* keys) const;  // null: of all keys
     // Waits a few seconds for the groups and sinks of these streams. Returns whether all have passed these events.
     Result<bool> wait_for_readers(const std::map<std::string, query::EventPlaces>& events) const;
 

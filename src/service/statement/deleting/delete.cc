@@ -913,15 +913,15 @@ class Deletion {
         apply::ViewPtr flow;
         std::size_t part = 0;
         std::optional<std::set<std::string>> keys = {};  // of the matching records. None: it lacks a column
-        // The condition means the same here. Otherwise the rows that change during the DELETE count too, if any can.
-        bool is_exact = false, takes_changed_rows = false;
-        std::int64_t first_new_offset = 0;
+        bool is_exact = false;                           // the condition means the same here
+        // The condition cannot find all that belongs to the deleted rows, so only the present rows stay.
+        bool takes_all_history = false;
     };
 
     Status search_changes(const apply::ViewPtr& flow, const record::Stream& stream, const ColumnOrigins& origins) {
         if (!statement_.cascade) {
             add_note(stream.name, "stream",
-                     "it gets the rows that change. Not reached: its earlier records; add CASCADE");
+                     "it follows the rows of its source. Not reached: its earlier records; add CASCADE");
             return {};
         }
         Changes changes{flow, parts_.size()};
@@ -943,8 +943,13 @@ class Deletion {
                    source.id != reached_.front() && !erased_.contains(source.id);
         };
         changes.is_exact = fits && changes.keys;
-        changes.takes_changed_rows =
-            !changes.is_exact && std::none_of(all_->views.begin(), all_->views.end(), keeps_its_rows);
+        // In a view, the earlier values of a table's row may have had other keys.
+        const record::Stream& target = *all_->source(parts_[0].doomed.name);
+        search_.turn_to(target.id);
+        const bool has_other_keys = flow->sources.at(0) != target.id && TRY(search_.had_other_values(target));
+        search_.turn_to(stream.id);
+        changes.takes_all_history = (!changes.is_exact || has_other_keys) &&
+                                    std::none_of(all_->views.begin(), all_->views.end(), keeps_its_rows);
         parts_.push_back({.doomed = std::move(doomed), .is_traced = !changes.keys});
         changes_.push_back(std::move(changes));
         Doomed letters{concat(stream.name, sql::dead_letters_suffix), "dead letters", stream.id};
@@ -966,12 +971,12 @@ class Deletion {
         return {};
     }
 
-    // Sets the offsets of its part, and returns its note.
-    Result<std::string> find_change_records(const Changes& changes) {
+    // Sets the offsets of its part, and returns its note. `matching` gets those that the condition means.
+    Result<std::string> find_change_records(const Changes& changes, query::EventPlaces& matching) {
         const ChangeRecords records(run_, *all_, *changes.flow);
-        std::set<std::string> keys = changes.keys.value_or(std::set<std::string>());
-        if (changes.takes_changed_rows) keys.merge(TRY(records.keys_from(changes.first_new_offset)));
-        ChangeRecords::Found found = TRY(records.records_of(keys));
+        const ChangeRecords::Found matched =
+            changes.keys ? TRY(records.records_of(&*changes.keys)) : ChangeRecords::Found();
+        ChangeRecords::Found found = changes.takes_all_history ? TRY(records.records_of(nullptr)) : matched;
         std::map<std::string, query::EventPlaces> deletions{{changes.flow->name, found.tombstones}};
         TRY(trace_records(*changes.flow, found.tombstones, [&](const auto& flow, const query::TracedEvents& traced) {
             if (flow.kind == apply::FlowKind::stream) deletions[flow.name] = traced.events;
@@ -981,16 +986,18 @@ class Deletion {
         if (!found.tombstones.empty() && !TRY(records.wait_for_readers(deletions))) {
             notes.push_back(concat("not done yet: ", found.tombstones.size(),
                                    " tombstones have the keys of deleted rows, because a consumer group or a sink has "
-                                   "not read them. Delete those keys again when it has, or compaction removes them"));
+                                   "not read them. Send the DELETE again when it has, or compaction removes them"));
             found.tombstones.clear();
         }
-        if (!changes.takes_changed_rows && found.present_rows > 0)
-            notes.push_back(concat("not reached: the last records of ", found.present_rows, " rows that stay"));
-        if (!changes.keys)
-            notes.push_back(
-                concat("not reached: earlier versions of rows that this DELETE has not changed, because the "
-                       "condition does not fit here. To remove those, run ALTER STREAM ",
-                       sql::quoted_if_needed(changes.flow->name), " COMPACT"));
+        if (matched.present_rows > 0)
+            notes.push_back(concat("not reached: the last records of ", matched.present_rows, " rows that stay"));
+        if (changes.takes_all_history)
+            notes.emplace_back("the earlier records of all its rows, because the condition cannot tell whose they are");
+        else if (!changes.keys)
+            notes.emplace_back("not reached: it has the rows of a view that is not reached");
+        if (changes.is_exact)
+            std::ranges::merge(matched.outdated, found.tombstones.empty() ? found.tombstones : matched.tombstones,
+                               std::back_inserter(matching));
         Doomed& doomed = parts_[changes.part].doomed;
         std::ranges::merge(found.outdated, found.tombstones, std::back_inserter(doomed.offsets));
         doomed.count = std::ssize(doomed.offsets);
@@ -1006,13 +1013,17 @@ class Deletion {
                run_.context.clock.monotonic_us() < run_.request.deadline_us())
             pause_statement();
         const bool is_early = std::ranges::any_of(refreshed_, is_erasing);
-        const std::string note = TRY(find_change_records(changes));
+        query::EventPlaces erased;  // other records may be anybody's, so what flows have made of those stays
+        const std::string note = TRY(find_change_records(changes, erased));
         parts_[changes.part].doomed.note = is_early ? "not done yet: send the DELETE again after the refresh" : note;
         const std::size_t first_part = parts_.size();
         table_repairs_.clear();
-        // Other records may be anybody's, so what flows have made of those stays.
-        const query::EventPlaces erased = changes.is_exact ? parts_[changes.part].doomed.offsets : query::EventPlaces();
-        TRY(trace_records(*changes.flow, erased, [this](const auto& flow, const query::TracedEvents& traced) -> Status {
+        TRY(trace_records(*changes.flow, erased, [this](const auto& flow, query::TracedEvents traced) -> Status {
+            for (const Part& part : parts_)  // the search has counted and removed these
+                if (part.doomed.id == flow.id && part.doomed.kind == "stream")
+                    std::erase_if(traced.events, [&part](const auto& place) {
+                        return std::ranges::binary_search(part.doomed.offsets, place);
+                    });
             const bool is_reached = flow.kind == apply::FlowKind::stream || TRY(plan_table_repair(flow, traced));
             return is_reached && !traced.events.empty()
                        ? add_traced(flow, traced, "what it has made of the records of a stream of changes")
@@ -1179,9 +1190,6 @@ class Deletion {
             mark.statement = "TRUNCATE " + sql::quoted_if_needed(statement_.name);
         mark_ = catalog::mark_for_archive(*all_, mark);
         std::int64_t deleted = 0;
-        for (Changes& changes : changes_)
-            if (changes.takes_changed_rows)
-                changes.first_new_offset = TRY(ChangeRecords(run_, *all_, *changes.flow).end_offset());
         if (const Result<LogIndex> rebuilt = rebuild_ ? log_entry(*rebuild_) : LogIndex(); !rebuilt) {
             const Error& error = rebuilt.error();
             has_changed_ = error.code != Errc::conflict && error.code != Errc::building;

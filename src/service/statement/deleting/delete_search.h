@@ -115,6 +115,7 @@ class DeleteSearch {
     // show which rows those are.
     Result<std::string> follow_join(const record::Stream& target, const record::Stream& flow,
                                     const ColumnOrigins& origins, Status meaning);
+    Result<bool> had_other_values(const record::Stream& target);  // a matching row has a version that does not match
     // The numbers of those that the condition names, as events or rows of `relation`.
     Result<std::vector<std::int64_t>> find_letters(const record::Stream& relation, const ConnectorCopies& sink);
 
@@ -149,7 +150,6 @@ class DeleteSearch {
     Result<bool> is_exact_without_key(const record::Stream& target, Passage passage);
     Result<bool> matches_remaining_partner(const record::Stream& target, const record::Stream& flow,
                                            const ColumnOrigins& origins);
-    Result<bool> had_other_values(const record::Stream& target);
     Status select_offsets(const std::string& before, const std::string& after, Doomed& doomed);
     Status find_offsets(const std::string& columns, Doomed& doomed);
 
