@@ -81,7 +81,8 @@ class NameChecker {
         if (const record::StreamPtr relation = is_new ? visible_->source(name) : nullptr) {
             shape = sql::source_shape(*relation);
             for (const int place : relation->primary_key)
-                shape.key.push_back(relation->schema.columns[static_cast<std::size_t>(place)].name);
+                if (!relation->view)
+                    shape.key.push_back(relation->schema.columns[static_cast<std::size_t>(place)].name);
         } else if (is_new && shapes_.size() <= described_tables_max) {
             shape = described(name);
         }
