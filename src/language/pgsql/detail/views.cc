@@ -96,6 +96,11 @@ Translation Translator::run_stored(const syntax::Query& root, const StoredQuery&
     if (!out.error) out.error = unstorable(out);
     if (out.error) return {out.error};
     if (keeps_aliases()) out.sql = without_qualifiers(out.sql, root);
+    constexpr std::string_view select = "SELECT ";
+    for (std::size_t i = 0, count = keeps_aliases() ? out.respellings.size() : 0; i < count; ++i)
+        if (const Respelling one = out.respellings[i]; one.translated.find('(') != std::string::npos)
+            out.respellings.push_back(
+                {without_qualifiers(concat(select, one.translated), root).substr(select.size()), one.written});
     if (stored_->shows_star && stored_->freezes_star)
         out.notices.emplace_back("the * of this query stands for the present columns, and gets no new ones");
     for (const Column& column : out.columns)
