@@ -463,7 +463,7 @@ def test_apply_finds_nothing_to_do_after_a_formatter_has_rewritten_conditions():
                            "id NOT LIKE", "NOT id LIKE", "!=", "<>")
         for hour in ("interval '1 hour'", "1h"):
             assert apply(server, edited(formatted, "interval '1' hour", hour), "--dry-run")[:2] == (0, [])
-        refuses(server, edited(formatted, "interval '1' hour", "2h"), "j", "drop j")
+        refuses(server, edited(formatted, "interval '1' hour", "2h"), "j", "add REBUILD")
         refuses(server, edited(formatted, "NOT note IN", "note IN"), "live", "FROM NOW")
 
 

@@ -300,9 +300,9 @@ def test_evolving_a_table_as_select_gains_columns_for_later_changes():
         server.sql("CREATE MATERIALIZED VIEW v AS SELECT * FROM t")
         send(server, "s", *({"k": "a", "at": f"2026-01-0{n}", "n": n, "m": 9} for n in (1, 2, 3)))
         for other in "n + 1 AS n", "n + 1 AS n, m", "m, n":
-            refusal(server, table.format(other))
+            refusal(server, table.format(other) + " KEEP RESULTS")
         assert "OR REPLACE TABLE" in refusal(server, "ALTER TABLE t ADD m INTEGER", 400)
-        server.sql(table.format("n, m"))
+        server.sql(table.format("n, m") + " KEEP RESULTS")
         send(server, "s", {"k": "a", "at": "2026-01-02", "n": 5, "m": 6}, {"k": "a", "at": "2026-01-03", "n": 0})
         for _ in range(2):
             assert server.sql("SELECT n, m FROM t ORDER BY at") == [[1, None], [5, 6]]

@@ -307,7 +307,8 @@ def test_table_upkeep_replays_a_join_with_a_dropped_column():
     with Server() as server:
         load(server, 2000, 10)
         server.sql("CREATE STREAM s (id INTEGER)")
-        seen = "CREATE OR REPLACE STREAM seen AS SELECT s.id, t.{} AS v FROM s JOIN t ON t.id = s.id FROM NOW"
+        seen = ("CREATE OR REPLACE STREAM seen AS SELECT s.id, t.{} AS v FROM s JOIN t ON t.id = s.id FROM NOW "
+                "KEEP RESULTS")
         server.sql(seen.format("mail"))
         assert server.stop() == 0
         server.env["LD_PRELOAD"] = preloaded(server.data, NO_CHECKPOINT_SOURCE)

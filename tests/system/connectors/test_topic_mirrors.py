@@ -367,7 +367,7 @@ def test_topic_mirror_takes_offsets_that_never_came_for_no_loss():
         shows(new, "SELECT n, k FROM v", [[5, "9"]])
 
         new.sql("DELETE FROM t WHERE key = '8' KEEP RESULTS")
-        assert "DELETE has removed events of t" in rebuilt() and "skipped" not in page(early)
+        assert "KEEP RESULTS has removed" in rebuilt() and "skipped" not in page(early)
         assert delete_records(new.kafka, "t", 5) == (5, 0)
         assert "skipped" in page(early) and "FROM RETAINED" in refusal(new, "ALTER MATERIALIZED VIEW v REBUILD")
 
