@@ -77,7 +77,7 @@ std::size_t room_for(const std::vector<query::Event>& events) {
     constexpr std::size_t other_bytes = 192;  // its place and times
     std::size_t bytes = 0;
     for (const query::Event& event : events)
-        bytes += event.value.size() + other_bytes;
+        bytes += event.value.size() + event.deleted_key.size() + other_bytes;
     return bytes;
 }
 
