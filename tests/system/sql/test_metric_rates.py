@@ -21,13 +21,14 @@ def write(server, name, labels, samples):
     assert server.request("POST", "/api/v1/write", body, {**PROTOBUF, "Content-Encoding": "snappy"})[0] == 204
 
 
-def export(server, name, kind, temporality, points, is_monotonic=True, scope="shop"):
+def export(server, name, kind, temporality, points, is_monotonic=True, scope="shop", process="web"):
     """A point is its start, its end and its members."""
     points = [{"startTimeUnixNano": str((START + start) * 10**9), "timeUnixNano": str((START + end) * 10**9), **members}
               for start, end, members in points]
     data = {"dataPoints": points, "aggregationTemporality": temporality, "isMonotonic": is_monotonic}
-    body = {"resourceMetrics": [{"scopeMetrics": [{"scope": {"name": scope},
-                                                   "metrics": [{"name": name, kind: data}]}]}]}
+    resource = {"attributes": [{"key": "service.name", "value": {"stringValue": process}}]}
+    scoped = {"scope": {"name": scope}, "metrics": [{"name": name, kind: data}]}
+    body = {"resourceMetrics": [{"resource": resource, "scopeMetrics": [scoped]}]}
     assert server.request("POST", "/v1/metrics", json.dumps(body), {"Content-Type": "application/json"})[0] == 200
 
 
@@ -175,9 +176,10 @@ def test_metric_rates_of_opentelemetry_points():
     ]
     with Server() as server:
         for number, (kind, temporality, points, call, wanted) in enumerate(cases):
-            export(server, f"m{number}", kind, temporality, points, scope=f"s{number}")
+            export(server, f"m{number}", kind, temporality, points, process=f"p{number}")
             assert by_minute(server, f"m{number}", call, stream="otel_metrics") == wanted, number
-        export(server, "queue", "sum", CUMULATIVE, counted((0, 60, 100), (0, 120, 90)), is_monotonic=False, scope="q")
+        export(server, "queue", "sum", CUMULATIVE, counted((0, 60, 100), (0, 120, 90)), is_monotonic=False,
+               process="q")
         assert by_minute(server, "queue", increase, stream="otel_metrics") == [100, -10]
 
 
@@ -201,6 +203,8 @@ def test_a_first_point_counts_from_the_previous_export_of_its_process():
             assert minutes(f"errors{start}", where=between(255, 300)) == [450]
         export(server, "waits", "histogram", CUMULATIVE, [histogram(270, [0, 2, 0])])
         assert minutes("waits", "histogram_percentile(0.5)") == [55]
+        export(server, "failures", "sum", CUMULATIVE, counted(-893, (270, 900), (300, 910)), scope="another")
+        assert minutes("failures") == [910]
         # Other processes have no earlier export.
         export(server, "old", "sum", CUMULATIVE, counted(-5000, (270, 900), (300, 930)))
         assert minutes("old") == [30]

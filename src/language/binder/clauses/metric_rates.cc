@@ -44,8 +44,8 @@ const syntax::Expr* bucketed_time(const syntax::Expr& call) {
     return call.is_call("time_bucket") || call.is_call("date_trunc") ? call.args[1] : nullptr;
 }
 
-// The points of one export can have slightly different times, and so can the starts of one process's metrics.
-constexpr int export_spread_ms = 1000;
+// The points of one export can have slightly different times, and a process can create its instruments one by one.
+constexpr int export_spread_ms = 1000, start_spread_ms = 60'000;
 // A series that was missing for longer than this counts as new. A look at its process's whole life would be slow.
 constexpr std::int64_t series_gap_ms_max = 3'600'000;
 
@@ -301,23 +301,22 @@ class MetricQuery {
     // must have come beside older series. SQLite runs this query only if the range has a first point.
     void write_starts() {
         const std::string time = quoted_name(time_name_);
-        const std::string process = concat("coalesce(CAST(_value ->> 'resource' AS TEXT), '') AS resource, ",
-                                           "coalesce(CAST(_value ->> 'scope' AS TEXT), '') AS scope, epoch_ms(",
-                                           start_time_sql(), ") / ", export_spread_ms, " AS began, ");
-        write("SELECT s.series AS series, max(CASE WHEN e.t <= s.t - ", export_spread_ms, " THEN e.t END) AS exported ",
-              "FROM (SELECT *, count(*) OVER (PARTITION BY resource, scope, began, t / ", export_spread_ms,
+        const std::string process = concat("coalesce(CAST(_value ->> 'resource' AS TEXT), '') AS resource, epoch_ms(",
+                                           start_time_sql(), ") AS began, ");
+        write("SELECT s.series AS series, max(CASE WHEN e.t BETWEEN s.began AND s.t - ", export_spread_ms,
+              " THEN e.t END) AS exported FROM (SELECT *, count(*) OVER (PARTITION BY resource, t / ", export_spread_ms,
               ") AS new_points FROM (SELECT ", process, "weir_series(_value) AS series, min(epoch_ms(", time,
               ")) AS t ");
         copy({given_.select.items_end, given_.select.from_end});
         write(" WHERE ");
         write_conditions(time, series_gap_ms_max);
-        write(" GROUP BY 1, 2, 3, 4)", start_.empty() ? "" : " WHERE t >= " + start_, ") AS s JOIN (SELECT ", process,
+        write(" GROUP BY 1, 2, 3)", start_.empty() ? "" : " WHERE t >= " + start_, ") AS s JOIN (SELECT ", process,
               "epoch_ms(", time, ") AS t, count(*) AS points ");
         copy({given_.select.items_end, given_.select.from_end});
         write(" WHERE ");
         write_range(time, metric_reach_ms);
-        write("_value ->> 'temporality' = 'cumulative' GROUP BY 1, 2, 3, 4) AS e ON e.resource = s.resource AND ",
-              "e.scope = s.scope AND e.began = s.began AND e.t < s.t + ", export_spread_ms,
+        write("_value ->> 'temporality' = 'cumulative' GROUP BY 1, 2, 3) AS e ON e.resource = s.resource AND ",
+              "abs(e.began - s.began) <= ", start_spread_ms, " AND e.t < s.t + ", export_spread_ms,
               " GROUP BY 1 HAVING sum(CASE WHEN e.t > s.t - ", export_spread_ms,
               " THEN e.points END) > max(s.new_points)");
     }
