@@ -284,6 +284,23 @@ def test_an_erasure_takes_the_tombstone_of_an_earlier_address_whose_key_http_rea
 
 
 @pytest.mark.costly
+def test_an_erasure_reaches_what_flows_have_made_of_records_that_compaction_has_removed() -> None:
+    with Server() as server:
+        for statement in ("CREATE TABLE v (id INTEGER PRIMARY KEY, email TEXT)", CHANGES,
+                          "CREATE STREAM emails AS SELECT email FROM s",
+                          "CREATE STREAM greetings AS SELECT 'hi ' || email AS text FROM emails",
+                          "CREATE TABLE seen AS SELECT upper(email) AS email FROM s PRIMARY KEY (email)",
+                          "INSERT INTO v VALUES (1, 'old.q7'), (2, 'bob')", "UPDATE v SET email = 'new.q7' WHERE id = 1",
+                          "ALTER STREAM s COMPACT"):
+            server.sql(statement)
+        wait_for(lambda: server.sql("SELECT count(*) FROM s") == [[2]], "the compaction")
+        answer = erase(server, "DELETE FROM v WHERE email = 'new.q7' CASCADE")
+        assert answer["emails"] == (3, None) and answer["greetings"][0] == 3
+        assert server.sql("SELECT * FROM emails, greetings, seen") == [["bob", "hi bob", "BOB"]]
+        assert not files_with(server, ".q7") and not files_with(server, ".Q7")
+
+
+@pytest.mark.costly
 def test_a_tombstone_outlasts_an_erasure_until_a_group_that_was_away_has_read_it() -> None:
     with KafkaServer() as server:
         for statement in ORDERS, TOTALS.format("v"), CHANGES, NO_COMPACTION:

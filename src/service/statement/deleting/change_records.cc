@@ -55,33 +55,47 @@ Result<std::int64_t> ChangeRecords::number(const std::string& text) const {
     return value;
 }
 
+Status ChangeRecords::read_keys(const std::string& select, const std::set<std::string>& keys,
+                                const EachRow::OnRow& on_row) const {
+    for (auto key = keys.begin(); key != keys.end();) {
+        query::TableRows sought{"sys.sought_keys", query::typed_columns("key TEXT"), {}};
+        for (std::size_t bytes = 0; key != keys.end() && bytes < sought_key_bytes_max; bytes += 16 + key++->size())
+            sought.rows.push_back({query::text_or_null(*key)});
+        TRY(read(select + " WHERE CAST(_key AS TEXT) IN (SELECT key FROM sys.sought_keys)", on_row, &sought));
+    }
+    return {};
+}
+
 Result<ChangeRecords::Found> ChangeRecords::records_of(const std::set<std::string>* keys) const {
     Found found;
     const std::string all = concat(
         "SELECT _offset AS place, _offset < max(_offset) OVER (PARTITION BY _key) AS is_old, "
         "_value IS NULL AS is_gone, (",
-        is_expired_sql_, ") IS TRUE AS is_expired FROM ", name_);
-    const auto add = [&found](const auto& row) {
-        if (row[1].integer == 0 && row[2].integer != 0)
-            found.tombstones.emplace_back(0, row[0].integer);
-        else if (row[1].integer != 0 || row[3].integer != 0)
-            found.outdated.emplace_back(0, row[0].integer);
-        else
+        is_expired_sql_, ") IS TRUE AS is_expired, CAST(_key AS TEXT) AS key FROM ", name_);
+    const auto add = [&](const auto& row) {
+        const bool is_old = row[1].integer != 0, is_gone = row[2].integer != 0;
+        if (!is_old && !is_gone && row[3].integer == 0) {
             found.present_rows++;
-    };
-    if (keys == nullptr) {
-        TRY(read(concat("SELECT * FROM (", all, ") WHERE is_old OR is_gone OR is_expired"), add));
-    } else {
-        for (auto key = keys->begin(); key != keys->end();) {
-            query::TableRows sought{"sys.sought_keys", query::typed_columns("key TEXT"), {}};
-            for (std::size_t bytes = 0; key != keys->end() && bytes < sought_key_bytes_max; bytes += 16 + key++->size())
-                sought.rows.push_back({query::text_or_null(*key)});
-            TRY(read(all + " WHERE CAST(_key AS TEXT) IN (SELECT key FROM sys.sought_keys)", add, &sought));
+            return;
         }
-    }
+        (is_gone && !is_old ? found.tombstones : found.outdated).emplace_back(0, row[0].integer);
+        if (!is_old && keys != nullptr) found.gone_keys.emplace(row[4].text);
+    };
+    TRY(keys != nullptr ? read_keys(all, *keys, add)
+                        : read(concat("SELECT * FROM (", all, ") WHERE is_old OR is_gone OR is_expired"), add));
     std::ranges::sort(found.outdated);
     std::ranges::sort(found.tombstones);
     return found;
+}
+
+Result<query::EventPlaces> ChangeRecords::events_with(const std::string& relation,
+                                                      const std::set<std::string>& keys) const {
+    query::EventPlaces places;
+    TRY(read_keys("SELECT _partition, _offset FROM " + sql::quoted_name(relation), keys, [&places](const auto& row) {
+        places.emplace_back(static_cast<PartitionNo>(row[0].integer), row[1].integer);
+    }));
+    std::ranges::sort(places);
+    return places;
 }
 
 Result<bool> ChangeRecords::is_read(const std::string& stream, const query::EventPlaces& events) const {

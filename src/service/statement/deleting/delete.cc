@@ -958,32 +958,104 @@ class Deletion {
         return search_connectors(stream, changes_.back().part);
     }
 
-    // Calls `on_flow` with what each derived stream or table has made of these records.
-    Status trace_records(const apply::ViewDefinition& stream, const query::EventPlaces& records, const auto& on_flow) {
-        const std::vector<apply::ViewPtr> flows = flows_behind(*all_, stream.id);
-        if (flows.empty() || records.empty() || run_.context.disk == nullptr) return {};
+    struct Derived {
+        apply::ViewPtr flow;
+        query::TracedEvents traced;
+        bool is_whole = false;  // the stream of changes still has all records that the flow has read
+    };
+
+    // Returns what each derived stream or table has made of these records.
+    Result<std::vector<Derived>> trace_records(ObjectId stream, const query::EventPlaces& records) {
+        std::vector<Derived> all;
+        const std::vector<apply::ViewPtr> flows = flows_behind(*all_, stream);
+        if (flows.empty() || run_.context.disk == nullptr) return all;
         EventTrace trace =
-            TRY(EventTrace::open(run_.context, {.name = {}, .kind = {}, .id = stream.id, .offsets = records}));
-        for (const apply::ViewPtr& flow : flows)
-            if ((flow->type == apply::FlowType::derived_stream || flow->type == apply::FlowType::derived_table) &&
-                visible_->source(flow->name) != nullptr)
-                TRY(on_flow(*flow, TRY(trace.follow(*flow))));
+            TRY(EventTrace::open(run_.context, {.name = {}, .kind = {}, .id = stream, .offsets = records}));
+        std::set<ObjectId> streams{stream};
+        for (const apply::ViewPtr& flow : flows) {
+            if ((flow->type != apply::FlowType::derived_stream && flow->type != apply::FlowType::derived_table) ||
+                std::ranges::find_first_of(flow->sources, streams) == flow->sources.end() ||
+                visible_->source(flow->name) == nullptr)
+                continue;
+            if (flow->kind == apply::FlowKind::stream) streams.insert(flow->id);
+            all.push_back({flow, TRY(trace.follow(*flow)), trace.has_all_events()});
+        }
+        return all;
+    }
+
+    // Removes what flows have made of the `matched` records, and of earlier ones of the deleted rows. `unread`: by
+    // flow, the events that stay for a reader.
+    Status erase_derived(const Changes& changes, const ChangeRecords::Found& matched,
+                         const std::map<std::string, query::EventPlaces>& unread) {
+        query::EventPlaces records;
+        std::ranges::merge(matched.outdated, matched.tombstones, std::back_inserter(records));
+        std::set<ObjectId> keyed{changes.flow->id};  // all their events have the keys of the stream
+        for (Derived& one : TRY(trace_records(changes.flow->id, records))) {
+            const apply::ViewDefinition& flow = *one.flow;
+            const bool is_table = flow.kind == apply::FlowKind::table;
+            query::EventPlaces found = one.traced.events, places;
+            if (std::ranges::all_of(event_sources(*all_, flow), [&keyed](ObjectId id) { return keyed.contains(id); })) {
+                keyed.insert(flow.id);
+                found =
+                    TRY(ChangeRecords(run_, *all_, *changes.flow)
+                            .events_with(concat(flow.name, is_table ? apply::changes_suffix : ""), matched.gone_keys));
+            }
+            std::ranges::set_union(found, one.traced.events, std::back_inserter(places));
+            const auto part = std::ranges::find(parts_, flow.name, [](const Part& of) { return of.doomed.name; });
+            if (part == parts_.end()) continue;
+            Doomed& doomed = part->doomed;
+            std::erase_if(places, [&](const auto& place) {  // the search has removed the first ones
+                return std::ranges::binary_search(doomed.offsets, place) ||
+                       (unread.contains(flow.name) && std::ranges::binary_search(unread.at(flow.name), place));
+            });
+            one.traced.events = places;
+            table_repairs_.clear();
+            if (is_table && !places.empty() && !TRY(plan_table_repair(flow, one.traced))) {
+                doomed.note =
+                    "not reached: some of what it has made of the deleted rows, because it cannot be computed again. "
+                    "DELETE FROM it by its own columns";
+                continue;
+            }
+            for (const log::Retract& repair : table_repairs_)
+                TRY(log_entry(repair));
+            if (!is_table) TRY(log_offsets({.name = {}, .kind = {}, .id = flow.id, .offsets = places}));
+            TRY(log_offsets({.name = {}, .kind = {}, .id = flow.id, .offsets = one.traced.dead_letters}));
+            if (!keyed.contains(flow.id) && !one.is_whole)
+                doomed.note = concat("not reached: what it has made of records that had left ", changes.flow->name,
+                                     " earlier, unless the condition matches it");
+            else if (!doomed.count)
+                doomed.note = one.is_whole
+                                  ? ""
+                                  : concat("not reached: what it has made of records that had left ",
+                                           changes.flow->name, " earlier, unless this DELETE has removed their rows");
+            if (!is_table || !doomed.count) doomed.count = doomed.count.value_or(0) + std::ssize(places);
+            std::ranges::copy(places, std::back_inserter(doomed.offsets));  // for the dead letters of its sinks
+            std::ranges::sort(doomed.offsets);
+        }
         return {};
     }
 
-    // Sets the offsets of its part, and returns its note. `matching` gets those that the condition means.
-    Result<std::string> find_change_records(const Changes& changes, query::EventPlaces& matching) {
+    // After the stream's source has lost its rows.
+    Status erase_changes(const Changes& changes) {
+        const auto is_erasing = [this](ObjectId view) {
+            return apply::RefreshState::of(*run_.context.catalog.snapshot()->objects, view).is_erasing();
+        };
+        while (std::ranges::any_of(refreshed_, is_erasing) && !run_.context.stopping &&
+               run_.context.clock.monotonic_us() < run_.request.deadline_us())
+            pause_statement();
+        std::vector<std::string> notes;
+        if (std::ranges::any_of(refreshed_, is_erasing))
+            notes.emplace_back("not done yet: send the DELETE again after the refresh");
         const ChangeRecords records(run_, *all_, *changes.flow);
         const ChangeRecords::Found matched =
             changes.keys ? TRY(records.records_of(&*changes.keys)) : ChangeRecords::Found();
         ChangeRecords::Found found = changes.takes_all_history ? TRY(records.records_of(nullptr)) : matched;
-        std::map<std::string, query::EventPlaces> deletions{{changes.flow->name, found.tombstones}};
-        TRY(trace_records(*changes.flow, found.tombstones, [&](const auto& flow, const query::TracedEvents& traced) {
-            if (flow.kind == apply::FlowKind::stream) deletions[flow.name] = traced.events;
-            return Status();
-        }));
-        std::vector<std::string> notes;
-        if (!found.tombstones.empty() && !TRY(records.wait_for_readers(deletions))) {
+        std::map<std::string, query::EventPlaces> unread{{changes.flow->name, found.tombstones}};
+        for (Derived& one : TRY(trace_records(changes.flow->id, found.tombstones)))
+            if (one.flow->kind == apply::FlowKind::stream) unread[one.flow->name] = std::move(one.traced.events);
+        if (found.tombstones.empty() || TRY(records.wait_for_readers(unread))) {
+            unread.clear();
+        } else {
             notes.push_back(concat("not done yet: ", found.tombstones.size(),
                                    " tombstones have the keys of deleted rows, because a consumer group or a sink has "
                                    "not read them. Send the DELETE again when it has, or compaction removes them"));
@@ -995,47 +1067,13 @@ class Deletion {
             notes.emplace_back("the earlier records of all its rows, because the condition cannot tell whose they are");
         else if (!changes.keys)
             notes.emplace_back("not reached: it has the rows of a view that is not reached");
-        if (changes.is_exact)
-            std::ranges::merge(matched.outdated, found.tombstones.empty() ? found.tombstones : matched.tombstones,
-                               std::back_inserter(matching));
+        // Other records may be anybody's, so what flows have made of those stays.
+        if (changes.is_exact) TRY(erase_derived(changes, matched, unread));
         Doomed& doomed = parts_[changes.part].doomed;
         std::ranges::merge(found.outdated, found.tombstones, std::back_inserter(doomed.offsets));
         doomed.count = std::ssize(doomed.offsets);
-        return join_with(notes, "; ");
-    }
-
-    // After the stream's source has lost its rows.
-    Status erase_changes(const Changes& changes) {
-        const auto is_erasing = [this](ObjectId view) {
-            return apply::RefreshState::of(*run_.context.catalog.snapshot()->objects, view).is_erasing();
-        };
-        while (std::ranges::any_of(refreshed_, is_erasing) && !run_.context.stopping &&
-               run_.context.clock.monotonic_us() < run_.request.deadline_us())
-            pause_statement();
-        const bool is_early = std::ranges::any_of(refreshed_, is_erasing);
-        query::EventPlaces erased;  // other records may be anybody's, so what flows have made of those stays
-        const std::string note = TRY(find_change_records(changes, erased));
-        parts_[changes.part].doomed.note = is_early ? "not done yet: send the DELETE again after the refresh" : note;
-        const std::size_t first_part = parts_.size();
-        table_repairs_.clear();
-        TRY(trace_records(*changes.flow, erased, [this](const auto& flow, query::TracedEvents traced) -> Status {
-            for (const Part& part : parts_)  // the search has counted and removed these
-                if (part.doomed.id == flow.id && part.doomed.kind == "stream")
-                    std::erase_if(traced.events, [&part](const auto& place) {
-                        return std::ranges::binary_search(part.doomed.offsets, place);
-                    });
-            const bool is_reached = flow.kind == apply::FlowKind::stream || TRY(plan_table_repair(flow, traced));
-            return is_reached && !traced.events.empty()
-                       ? add_traced(flow, traced, "what it has made of the records of a stream of changes")
-                       : Status();
-        }));
-        for (const log::Retract& repair : table_repairs_)
-            TRY(log_entry(repair));
-        for (const Part& part : std::span(parts_).subspan(first_part)) {
-            if (part.doomed.kind != "table") TRY(log_offsets(part.doomed));
-            if (part.erase) TRY(part.erase());
-        }
-        return log_offsets(parts_[changes.part].doomed);
+        doomed.note = join_with(notes, "; ");
+        return log_offsets(doomed);
     }
 
     // The response to a request with an Idempotency-Key quotes the events that were rejected.
