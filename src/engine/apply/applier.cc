@@ -587,6 +587,8 @@ Result<std::int64_t> Applier::settle(bool force) {
     const bool has_room = has_disk_space();
     // On a full disk, old files are removed at once, even if a query may still want them.
     unlinks_.run_due(disk_, has_room ? now_us : INT64_MAX, checkpoints_.durable());
+    // No reader may see the rows of a skipped flow without the entry that stops it, which is in the queue already.
+    if (flows_->skips()) return 0;
     const bool makes_room =
         disk_space_->gets_room_after(checkpoints_.durable()) && !disk_space_->gets_room_after(applied());
     const bool room = has_room || makes_room;

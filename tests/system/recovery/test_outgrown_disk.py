@@ -8,8 +8,8 @@ from typing import Any
 
 import pytest
 
-from support.disks import small_disk
-from support.harness import Server, wait_for, wait_live
+from support.disks import free_mib, is_allocated, leave_free, small_disk
+from support.harness import Server, noise, wait_for, wait_live
 from support.three_nodes import Cluster
 
 DISK = "280m"
@@ -80,6 +80,29 @@ def test_outgrown_disk_stops_the_flow_in_the_replay_after_a_crash(flow: str) -> 
         server.start()
         wait_for(lambda: has_stopped(server, "v"), "a stopped flow")
         server.sql("DROP VIEW v" if flow == HOPPING else "DROP STREAM v")
+        check_goes_on(server)
+
+
+@pytest.mark.costly
+@pytest.mark.parametrize(("room_mib", "crashes"), [(126, False), (126, True), (360, False)])
+def test_outgrown_disk_gets_its_space_back_from_rows_far_larger_than_their_state(room_mib: int, crashes: bool) -> None:
+    """A row with a key of 700 bytes takes two pages of view.db, so these would take 260 MB, and as much for a copy."""
+    with small_disk(f"{room_mib + 110}m") as point, Server(data=point) as server:
+        server.sql(STREAM)
+        server.sql(HOPPING)
+        wait_live(server, "v")
+        wait_for(lambda: is_allocated(f"{point}/d/weir.reserve"), "the reserve")
+        leave_free(point, room_mib)
+        lines = [json.dumps({"who": noise(700, n)}) for n in range(EVENTS)]
+        assert server.post("visits", "\n".join(lines))[0] == 200
+        if crashes:
+            wait_until_flow_waits(server)
+            server.kill()
+            server.start()
+        wait_for(lambda: has_stopped(server, "v"), "a stopped view")
+        assert server.sql_answer("SELECT count(*) FROM v")[0] == 409
+        server.sql("DROP VIEW v")
+        wait_for(lambda: free_mib(point) > 0.85 * room_mib, "the space of the view")
         check_goes_on(server)
 
 

@@ -6,6 +6,9 @@
 // If no room appears, the leader proposes StopFlow. That entry comes behind the one that waits, as a user's DROP does.
 // So a node that waits looks ahead for either, and then skips the flow and those behind it up to that entry.
 //
+// State does not tell how large its rows become, and rows can be dropped only once SQLite's log has been copied into
+// view.db. So a flow whose rows might not fit writes them as it goes, and leaves room for that copy.
+//
 // A replay that finds the StopFlow in the log skips at once, because the disk may still hold the first attempt.
 //
 // Each node keeps the results that it had got to, so only the leader that has stopped a flow shows them.
@@ -25,8 +28,21 @@ namespace {
 constexpr std::uint64_t growth_between_looks = 256 * limits::kib;
 // Admission measures what smaller entries take, and refuses senders in time. That is better than to stop a flow.
 constexpr std::uint64_t waiting_growth_min = 6 * limits::mib;
+// With a key of some 500 bytes, a row and its entry in the index each overflow into a page of their own. That is up to
+// twenty times their state, both in SQLite's log and in view.db.
+constexpr std::uint64_t disk_bytes_per_state_byte_max = 40;
 // Before the leader stops a flow, one with more room can take over, and a checkpoint can give space back.
 constexpr std::int64_t stop_after_us = 3'000'000, stop_despite_checkpoint_us = 30'000'000;
+
+// What uncommitted rows will still take: their copy in view.db, and the pages that are only in SQLite's cache.
+std::uint64_t owed_for_rows(std::uint64_t row_bytes, const ApplyOptions& options) {
+    return row_bytes + std::min(row_bytes, static_cast<std::uint64_t>(options.database.cache_kib) * limits::kib);
+}
+
+// Admission leaves room for one copy of the events in a derived stream.
+std::uint64_t admitted_bytes(bool has_output, std::uint64_t event_bytes) {
+    return (has_output ? 2 : DiskSpace::admitted_growth) * event_bytes;
+}
 
 }  // namespace
 
@@ -46,15 +62,34 @@ Status Applier::Flows::grow(View& view, std::uint64_t bytes) {
     if (growth.bytes < growth.checked_bytes + growth_between_looks || view.is_skipped) return {};
     growth.checked_bytes = growth.bytes;
     if (self_.options_.disk_min_bytes == 0 || !self_.outputs_.await_room) return {};
+    const auto free_bytes = self_.disk_.free_bytes(self_.options_.dir);
+    if (!free_bytes) return {};
     if (growth.first_free_bytes == 0) {
-        const auto free_bytes = self_.disk_.free_bytes(self_.options_.dir);
         const std::uint64_t owed_bytes = self_.disk_space_->owed_bytes(self_.unwritten());  // for earlier entries
-        growth.first_free_bytes = free_bytes ? std::max(free_bytes.value(), owed_bytes + 1) - owed_bytes : UINT64_MAX;
-        TRY(uncommitted_bytes());  // it counts from here
+        growth.first_free_bytes = std::max(free_bytes.value(), owed_bytes + 1) - owed_bytes;
     }
-    // Admission leaves room for one copy of the events in a derived stream.
-    const std::uint64_t admitted = (view.output != nullptr ? 2 : DiskSpace::admitted_growth) * turn_event_bytes_;
-    if (growth.bytes <= std::max(admitted, waiting_growth_min)) return {};
+    // Rows that are not measured yet may take half of the room at worst.
+    const std::uint64_t unmeasured_bytes = view.op ? std::min(growth.bytes, view.dirty_bytes()) : growth.bytes;
+    const std::uint64_t worst_bytes =
+        2 * disk_bytes_per_state_byte_max * unmeasured_bytes + owed_for_rows(TRY(uncommitted_bytes()), self_.options_);
+    if (worst_bytes > free_bytes.value() && self_.writes_rows() && self_.has_disk_space()) {
+        TRY(self_.write_waiting_rows());
+        if (view.op) {
+            TRY(self_.database_->begin());
+            for (auto& [id, other] : self_.views_) {
+                if (!other->touched || (!other->stateful() && other->timelines.empty())) continue;
+                TRY(self_.write_view_rows(*other));
+                other->touched = true;  // the commit has more to write of it
+            }
+            self_.disk_space_->on_rows_written(self_.unwritten().state_bytes);
+        }
+    }
+    const std::uint64_t admitted = admitted_bytes(view.output != nullptr, turn_event_bytes_);
+    const bool has_large_rows =
+        view.output == nullptr &&
+        TRY(uncommitted_bytes()) >
+            std::max({admitted, DiskSpace::admitted_growth * growth.bytes, self_.options_.disk_min_bytes});
+    if (view.is_skipped || (growth.bytes <= std::max(admitted, waiting_growth_min) && !has_large_rows)) return {};
     if (!self_.recovered()) TRY(skip_if_stopped_later(view));
     return view.is_skipped ? Status() : wait_for_room(view, bytes);
 }
@@ -94,17 +129,19 @@ Status Applier::Flows::wait_for_room(View& view, std::uint64_t next_bytes) {
     DiskSpace& space = *self_.disk_space_;
     const std::uint64_t min_bytes = self_.options_.disk_min_bytes;
     const std::uint64_t row_bytes = TRY(uncommitted_bytes());
-    const std::uint64_t cached_bytes = static_cast<std::uint64_t>(self_.options_.database.cache_kib) * limits::kib;
     const std::uint64_t reserve_bytes = self_.options_.disk_reserve_bytes;
     // One entry may not use up a disk that had room, so that senders can go on after a stop. On a nearly full one, the
     // flow may take all but apply's minimum and a margin for its next step, and senders are refused as usual.
-    // So may a replay of an entry whose rows are on the disk already.
-    const bool had_room = view.growth.first_free_bytes > reserve_bytes + reserve_bytes / 2 && self_.writes_rows();
+    // So may a replay of an entry whose rows are on the disk already, and a flow that has only made large rows.
+    const bool has_multiplied =
+        view.growth.bytes > std::max(admitted_bytes(view.output != nullptr, turn_event_bytes_), waiting_growth_min);
+    const bool had_room =
+        view.growth.first_free_bytes > reserve_bytes + reserve_bytes / 2 && self_.writes_rows() && has_multiplied;
     const std::uint64_t left_bytes =
         had_room ? std::min((view.growth.first_free_bytes / 2) + (reserve_bytes / 2), 2 * reserve_bytes)
-                 : min_bytes + std::clamp(2 * view.growth.bytes, min_bytes / 2, min_bytes);
+                 : min_bytes + std::clamp(std::max(2 * view.growth.bytes, row_bytes), min_bytes / 2, min_bytes);
     const std::uint64_t spare_bytes =
-        left_bytes + row_bytes + std::min(row_bytes, cached_bytes) + self_.held_bytes_ + next_bytes;
+        left_bytes + owed_for_rows(row_bytes, self_.options_) + self_.held_bytes_ + next_bytes;
     const std::int64_t began_us = self_.clock_.monotonic_us();
     std::int64_t stop_at_us = began_us + stop_after_us;
     bool is_storing = self_.checkpoints_.is_running();

@@ -254,7 +254,8 @@ Status Applier::Flows::feed_operator(View& view, const stream::PartitionRows& ro
     std::size_t rows_a_step = std::max<std::size_t>(fed_bytes_max / group_bytes, 1);
     for (std::size_t from = 0; from < rows.rows.size() && !view.is_skipped;) {
         // What one step adds must fit into the room that is left when the view begins to wait.
-        if (self_.disk_space_->is_short()) rows_a_step = std::min(rows_a_step, fed_bytes_max / 8 / group_bytes + 1);
+        if (self_.disk_space_->is_short() || self_.disk_space_->free_bytes() < 4 * self_.options_.disk_reserve_bytes)
+            rows_a_step = std::min(rows_a_step, fed_bytes_max / 8 / group_bytes + 1);
         const std::uint64_t dirty_before = view.op->dirty_bytes();
         stream::PartitionRows input = rows;
         input.base_offset += static_cast<std::int64_t>(from);
