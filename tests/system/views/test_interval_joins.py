@@ -185,7 +185,7 @@ def test_stream_joins_that_cannot_work_are_refused_with_the_reason():
                 (f"{other}JOIN payments p ON p.id = o.id AND p.ts BETWEEN o.ts + 1h AND o.ts LATENESS 1m", "start"),
                 (f"{other}JOIN timeless p ON p.id = o.id LATENESS 1m", "timeless has no EVENT TIME"),
                 (f"{other}{join} JOIN payments q ON q.id = o.id LATENESS 1m", "joins nothing else"),
-                (f"{start}{join} LATENESS 2m".replace("CREATE", "CREATE OR REPLACE"), "cannot be replaced"),
+                (f"{start}{join} LATENESS 2m".replace("CREATE", "CREATE OR REPLACE"), "add REBUILD"),
                 ("CREATE MATERIALIZED VIEW v AS SELECT count(*) FROM TUMBLE(copy, 1h) GROUP BY window_start EMIT FINAL",
                  "out of order")]:
             answer = server.sql_answer(statement)

@@ -258,14 +258,14 @@ Result<std::optional<FlowPlan>> Applier::Flows::plan_other_select(const Alterati
                           " keeps its key and its SELECT, and can only gain columns at the end: create another");
     FlowPlan plan = TRY(plan_flow(create, change.find));
     if (own.waiting || plan.events_wait() || own.inputs.size() > 1 || plan.inputs.size() > 1) {
-        return make_error(
-            Errc::conflict,
-            "a join of two streams, a UNION ALL or OVER cannot be replaced, or replace another SELECT: drop ", old.name,
-            " and create it again");
+        return make_error(Errc::conflict,
+                          "a join of two streams, a UNION ALL or OVER cannot be replaced, or replace another SELECT, "
+                          "for later events only: end the statement with REBUILD");
     }
     if (!own.followed.empty() || !plan.followed.empty()) {
-        return make_error(Errc::conflict, "a join with a view cannot be replaced, or replace another SELECT: drop ",
-                          old.name, " and create it again");
+        return make_error(Errc::conflict,
+                          "a join with a view cannot be replaced, or replace another SELECT, for later events only: "
+                          "end the statement with REBUILD");
     }
     TRY(check_inputs(own, plan));
     return std::optional(std::move(plan));

@@ -19,6 +19,7 @@
 #include "stream/widened_state.h"
 
 #include <algorithm>
+#include <cerrno>
 #include <utility>
 
 namespace weir::apply {
@@ -283,19 +284,26 @@ Status Applier::Flows::open_emptied(View& flow) {
 // `old_journal`: that of its stream. The ticks and flushes there have closed windows of the flows behind it.
 Status Applier::Flows::fill_again(View& flow, const log::JournalState& old_journal) {
     TRY(self_.flush_logs());
-    if (flow.rows) return feed_stored_events(flow);
-    TRY(self_.rewrites_->finish_for(flow));
+    // As in a build, damage in old events ends the flow and not the node, unless another node has them.
+    const auto stop_at_damage = [&](Status read) {
+        if (read || (read.error().code != Errc::corrupt && read.error().os_errno != EIO) || self_.options_.can_get_copy)
+            return read;
+        self_.stop_view(flow, read.error().detail + "; restore the file, and create this flow again");
+        return Status();
+    };
+    if (flow.rows) return stop_at_damage(feed_stored_events(flow));
+    TRY(stop_at_damage(self_.rewrites_->finish_for(flow)));
     Stream* const output = flow.output;
     const log::JournalOptions options = output != nullptr ? self_.journal_options(*output->def) : log::JournalOptions();
     if (output != nullptr) output->journal->set_options({options.file_bytes, options.file_ms, self_.applied().value});
     TRY(begin_build(flow, flow.first_ms == INT64_MAX ? flow.id.index : LogIndex()));
     if (output != nullptr) {
         JournalWalk marks(self_.disk_, output->dir, old_journal);
-        TRY(marks.for_each(no_more_records, [&](const log::JournalRecord& record) -> Status {
+        TRY(stop_at_damage(marks.for_each(no_more_records, [&](const log::JournalRecord& record) -> Status {
             if (record.kind == log::JournalKind::data) return {};
             TRY(flow.build->feed(INT64_MAX, record.index));
             return output->journal->append(record);
-        }));
+        })));
     }
     TRY(make_live(flow));
     if (!self_.writes_rows()) flow.overflows = {};  // view.db has them already
