@@ -10,8 +10,10 @@ Status Applier::Flows::write_omissions(View& view) {
     record::Omitted found = std::exchange(view.overflows.omitted, {});
     if (view.has_loud_try_casts) found.forget_unreadable_values();
     bool has_changed = TRY(omissions.add(database, view.id, found, self_.last_append_ms()));
-    if (std::optional<KeptEvents> kept = view.unmatched ? TRY(view.unmatched->take_news()) : std::nullopt)
-        has_changed = TRY(omissions.show(database, view.id, std::move(*kept), self_.last_append_ms())) || has_changed;
+    if (view.unmatched) {
+        std::optional<KeptEvents> kept = TRY(view.unmatched->take_news());
+        if (kept && TRY(omissions.show(database, view.id, std::move(*kept), self_.last_append_ms()))) has_changed = true;
+    }
     // No event is further ahead of its arrival than its stream allows, so KEEP has removed all rows that they concern.
     if (view.op && view.op->removed_before_ms() != INT64_MIN && std::ranges::none_of(view.readers, &View::is_rollup)) {
         const std::int64_t ahead_ms = view.inputs.at(0)->def->schema.future_allowed_ms();

@@ -109,11 +109,11 @@ void Applier::View::discard_dirty_rows() {
     if (table) table->discard_dirty_rows();
 }
 
-Status Applier::View::collect_checkpoint(stream::StateChanges& changes) {
+Status Applier::View::collect_checkpoint(stream::StateChanges& collected) {
     for (stream::Timeline* timeline : timelines)
-        TRY(timeline->collect_checkpoint(changes));
-    if (table && table->stored_rows() != nullptr) TRY(table->stored_rows()->collect_checkpoint(changes));
-    return stateful() ? stateful()->collect_checkpoint(changes) : Status();
+        TRY(timeline->collect_checkpoint(collected));
+    if (table && table->stored_rows() != nullptr) TRY(table->stored_rows()->collect_checkpoint(collected));
+    return stateful() ? stateful()->collect_checkpoint(collected) : Status();
 }
 
 void Applier::View::checkpoint_done() {
