@@ -181,5 +181,6 @@ def test_a_token_follows_on_every_node_and_shard():
             for node, copy in zip(cluster.nodes, copies):
                 copy.until([["own", 7, 1]])
                 tail = Tail(node, f"/v1/streams/events/tail?from=beginning&token={token}")
-                assert [data["value"]["page"] for _, data in tail.until_live()] == ["own"]
+                (_, event), = tail.until_live()
+                assert event["value"]["page"] == "own" and "offset" not in event
             assert copies[0].rows == copies[1].rows

@@ -47,11 +47,13 @@ std::size_t value_bytes_max(std::string_view type, const store::Value& value) {
 
 }  // namespace
 
-void append_event(std::string& out, const query::Event& event) {
+void append_event(std::string& out, const query::Event& event, bool shows_offset) {
     out += '{';
     append_member(out, "cursor", event.cursor.text());
-    append_member(out, "partition", event.partition);
-    append_member(out, "offset", event.offset);
+    if (shows_offset) {
+        append_member(out, "partition", event.partition);
+        append_member(out, "offset", event.offset);
+    }
     append_member(out, "append_time", record::format_rfc3339(event.append_time_ms));
     append_member(out, "timestamp_ms", event.timestamp_ms);
     append_name(out, "value");

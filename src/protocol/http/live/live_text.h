@@ -17,7 +17,8 @@ namespace weir::http {
 
 // {"cursor":..,"partition":..,"offset":..,"append_time":..,"value":..}, as in GET events. The value is the event's
 // bytes.
-void append_event(std::string& out, const query::Event& event);
+// The gaps between the offsets of a customer's events would count those of the others.
+void append_event(std::string& out, const query::Event& event, bool shows_offset = true);
 // About how much that appends for all of them: a string that grows by itself takes three times as much.
 std::size_t room_for(const std::vector<query::Event>& events);
 

@@ -13,7 +13,7 @@ std::size_t cost_of(const EncodedPage& page) {
 
 }  // namespace
 
-EncodedPage encode(query::EventPage&& page, query::Cursor from) {
+EncodedPage encode(query::EventPage&& page, query::Cursor from, bool shows_offsets) {
     EncodedPage out{from, page.next, page.scanned, page.skipped, page.at_end, page.at};
     out.events.reserve(page.events.size());
     out.text.reserve(room_for(page.events));
@@ -22,7 +22,7 @@ EncodedPage encode(query::EventPage&& page, query::Cursor from) {
         e.cursor = e.next = event.cursor;
         ++e.next.ordinal;
         e.begin = out.text.size();
-        append_event(out.text, event);
+        append_event(out.text, event, shows_offsets);
         e.end = out.text.size();
         out.events.push_back(e);
         std::string().swap(event.value);  // it may have 10 MB

@@ -42,7 +42,7 @@ struct EncodedPage {
         return std::string_view(text).substr(event.begin, event.end - event.begin);
     }
 };
-EncodedPage encode(query::EventPage&& page, query::Cursor from);
+EncodedPage encode(query::EventPage&& page, query::Cursor from, bool shows_offsets = true);
 
 class StreamFeed {
   public:

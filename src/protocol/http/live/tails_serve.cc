@@ -401,7 +401,7 @@ void Tails::filtered(FilterDone&& done) {
         tail->lost_files = 0;
         if (done.took_us < step_short_us) tail->scan_max = std::min(tail->scan_max * 2, scan_most);
         if (done.took_us > step_long_us) tail->scan_max = std::max(tail->scan_max / 2, 1u);
-        return serve_page(*tail, encode(std::move(done.page).value(), tail->cursor));
+        return serve_page(*tail, encode(std::move(done.page).value(), tail->cursor, !tail->customer));
     }
     const Error& error = done.page.error();
     const bool fails = error.code == Errc::invalid_argument;  // over some event: those before it come first
