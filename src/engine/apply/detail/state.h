@@ -285,7 +285,7 @@ struct Applier::View {
 
     // As those of stream::Operator, for all its state.
     void discard_dirty_rows();
-    Status collect_checkpoint(stream::StateChanges& changes);
+    Status collect_checkpoint(stream::StateChanges& collected);
     void checkpoint_done();
     Status spill(stream::StateDrafts& drafts);
     std::uint64_t dirty_bytes() const;
