@@ -11,8 +11,11 @@ Status Applier::Flows::write_omissions(View& view) {
     if (view.has_loud_try_casts) found.forget_unreadable_values();
     bool has_changed = TRY(omissions.add(database, view.id, found, self_.last_append_ms()));
     if (view.unmatched) {
-        std::optional<KeptEvents> kept = TRY(view.unmatched->take_news());
-        if (kept && TRY(omissions.show(database, view.id, std::move(*kept), self_.last_append_ms()))) has_changed = true;
+        Result<std::optional<KeptEvents>> news = view.unmatched->take_news();
+        if (!news) return std::move(news).error();  // with TRY, GCC 12 takes the moved value for uninitialized
+        if (std::optional<KeptEvents>& kept = news.value())
+            has_changed =
+                TRY(omissions.show(database, view.id, std::move(*kept), self_.last_append_ms())) || has_changed;
     }
     // No event is further ahead of its arrival than its stream allows, so KEEP has removed all rows that they concern.
     if (view.op && view.op->removed_before_ms() != INT64_MIN && std::ranges::none_of(view.readers, &View::is_rollup)) {
