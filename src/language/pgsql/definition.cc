@@ -181,10 +181,17 @@ class QueryTokens {
                    (word.is_one_of({"every", "for", "form"}) && is_amount(i + 1));
         if (before.is_one_of({"from", "join", "distinct"})) return false;
         if (word.is_word("from")) return (next.is_word("now") && !at(i + 2).is("(")) || next.is_word("retained");
-        if (word.is_word("with")) return next.is_one_of({"data", "no"});
+        if (word.is_word("with")) return next.is_one_of({"data", "no", "current"});
+        // Where an operand must follow, this word is a column.
+        if (word.is_word("rebuild") &&
+            (is_last(i + 1) || next.is_one_of({"with", "consumers"}) || has_words(i + 1, {"from", "retained"})))
+            return before.is(")") || before.is("]") || before.kind == TokenKind::number ||
+                   before.kind == TokenKind::string ||
+                   (before.is_name() && !before.is_one_of({"where", "on", "and", "or", "not", "by", "having", "like",
+                                                           "ilike", "zone", "when"}));
         if (word.is_word("offset"))  // of a window, behind GROUP BY
             return next.kind != TokenKind::number && !next.is("(") && has_words_before(i, {"group", "by"});
-        if (word.is_one_of({"keep", "retain"}) && next.is_one_of({"forever", "history"})) return true;
+        if (word.is_one_of({"keep", "retain"}) && next.is_one_of({"forever", "history", "results"})) return true;
         return (word.is_one_of({"lateness", "keep", "retain", "max"}) && is_amount(i + 1)) ||
                (word.is_word("emit") && next.is_one_of({"changes", "final"})) || begins_refresh(i) ||
                has_words(i, {"allow", "partial"}) || has_words(i, {"follow", "tables"}) ||

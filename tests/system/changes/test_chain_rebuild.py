@@ -9,6 +9,7 @@ from support.calendars import DAY, Calendar
 from support.deletions import check_doctor, files_with
 from support.harness import Server, wait_for
 from support.kafka_port import KafkaServer, Wire
+from support.postgres import FLAG, connect, port_in
 from support.statements import refusal, settled
 from support.targets import PostgresTarget, becomes, settings
 from support.undoing import run
@@ -77,6 +78,18 @@ def test_a_sink_gets_each_event_once_and_a_view_s_sink_its_new_rows() -> None:
         run(server, "INSERT INTO s VALUES (3)", "ALTER SINK events RESEND MISSING EVENTS", "INSERT INTO s VALUES (4)")
         becomes(lambda: postgres.rows("SELECT n FROM copies ORDER BY 1"), ["1", "2", "30", "40"], "the events")
         becomes(lambda: postgres.rows("SELECT n FROM seen ORDER BY 1"), ["10", "20", "30", "40"], "the rows")
+
+
+def test_the_clauses_of_another_select_work_on_the_postgresql_port() -> None:
+    with Server(extra=FLAG) as server, open(server.log.name) as log, connect(port_in(log.read())) as session:
+        run(server, "CREATE STREAM s (n INTEGER, rebuild BOOLEAN)", COPY.format(1), "INSERT INTO s VALUES (1, true)")
+        for factor, end, wanted in ((2, "REBUILD", 2), (3, "WHERE rebuild KEEP RESULTS", 2),
+                                    (4, "WHERE rebuild REBUILD", 4),
+                                    (5, "WHERE n > 0 REBUILD FROM RETAINED WITH CURRENT TABLES CONSUMERS FROM NOW", 5)):
+            session.execute(f"{COPY.format(factor)} {end}")
+            assert server.sql("SELECT n FROM d") == [[wanted]], end
+        session.execute("CREATE STREAM marked AS SELECT n FROM s WHERE rebuild")
+        session.execute(TOTAL.replace("CREATE", "CREATE OR REPLACE") + " WITH CURRENT TABLES")
 
 
 def test_apply_plans_a_rebuild_once() -> None:
