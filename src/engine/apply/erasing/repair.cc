@@ -302,8 +302,12 @@ Result<std::string> Applier::Flows::plan_repair(View& view, const log::Retract& 
     }
     if (view.stopped()) return std::string("it has stopped");
     if (view.op) return plan_recount(repair, retracted_from(retract, view.inputs.at(0)->def->id));
+    // A table has its own changes, and nobody expects it to have the versions that a stream of changes had before.
+    const auto is_of_changes = [](const Stream* input) {
+        return input->flow != nullptr && input->flow->changes != nullptr;
+    };
     for (const Stream* input : view.inputs)
-        if (past_of(input->def->id).is_compacted)
+        if (past_of(input->def->id).is_compacted && !(view.table && is_of_changes(input)))
             return InputChange{InputChange::Kind::compacted, input->def->name}.text();
     for (const Stream* stream : repair.streams())
         if (stream->has_expired_events()) return InputChange{InputChange::Kind::expired, stream->def->name}.text();
