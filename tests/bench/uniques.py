@@ -3,7 +3,7 @@
 
 usage: uniques.py WEIR [EVENTS]
 
-The events are the visits of 30 days to five pages, by a tenth as many users as there are events. An aggregate's cost is
+The events are the visits of 30 days to five pages, by a tenth as many users as there are events. The cost of hll() is
 the CPU time of building an hourly view with it, less that of one with count(*). DuckDB has the raw events in memory,
 and one thread. The run fails if a count from sketches is more than three standard errors from the exact one.
 """
@@ -20,7 +20,7 @@ from queries import best_of, cpu_of, harness, wait_until_idle
 
 ERROR_MAX, RUNS, BATCH_EVENTS = 3 * 0.0081, 3, 5000
 START_MS, MONTH_MS = 1_711_929_600_000, 30 * 86_400_000
-AGGREGATES = {"counts": "count(*)", "sketches": "hll(user_id)", "exact": "count(DISTINCT user_id)"}
+AGGREGATES = {"counts": "count(*)", "sketches": "hll(user_id)"}
 DAYS = """CREATE MATERIALIZED VIEW days AS SELECT bucket(window_start, '1d') AS day, page, hll_merge(n) AS n
   FROM sketches GROUP BY 1, 2 KEEP FOREVER"""
 QUESTIONS = {"exact, over events": "SELECT count(DISTINCT user_id) FROM clicks",
@@ -63,8 +63,7 @@ def main() -> int:
         wait_until_idle(server)
         costs = {name: build_seconds(server, name) * 1e9 / count for name in AGGREGATES}
         for name, cost in costs.items():
-            print(f"a view with {AGGREGATES[name]:24}{cost:7.0f} ns for an event, {cost - costs['counts']:+.0f}")
-        server.sql("DROP MATERIALIZED VIEW exact")
+            print(f"a view with {AGGREGATES[name]:24}{cost:7.0f} ns for an event, {cost - costs['counts']:+.0f}", flush=True)
         server.sql(DAYS)
         harness.wait_live(server, "days")
         wait_until_idle(server)
