@@ -150,7 +150,9 @@ Status Applier::Flows::wait_for_room(View& view, std::uint64_t next_bytes) {
     for (bool is_first = true;; is_first = false) {
         const Unwritten unwritten = self_.unwritten();
         (void)space.look(unwritten);
-        const std::uint64_t wanted_bytes = spare_bytes + space.owed_bytes(unwritten);
+        // Large rows may be those of other flows, and admission has left room for the state. So only their copy counts.
+        const std::uint64_t wanted_bytes =
+            spare_bytes + (has_multiplied ? space.owed_bytes(unwritten) : unwritten.growth_bytes);
         if (space.free_bytes() >= wanted_bytes) return {};
         // A flow waits before it leaves so little, so another program has taken it. That is no reason to stop a flow.
         const bool is_filled_by_others = space.free_bytes() < left_bytes / 3;
