@@ -16,7 +16,6 @@ SELECT array_to_string(a, ' ') AS cut FROM (SELECT ARRAY[count(*)::text, 'abc']:
 --> 2 ab
 
 SELECT array_to_string(a, ' ') AS so_far
-FROM (SELECT id, (array_agg(k) OVER (ORDER BY id))::varchar(9)[] AS a FROM t) s WHERE id = 2;
+FROM (SELECT id, (array_agg(k) OVER (ORDER BY id))::varchar(2)[] AS a FROM t) s WHERE id = 2;
 --> so_far
---> apple fig
---> warning: cast the argument
+--> ap fi

@@ -434,8 +434,9 @@ class Comparisons {
         std::erase_if(texts, [](const Node* part) { return !part->type.is_text(); });
         if (texts.empty() || !sides.has_number || sides.has_truth || sides.has_date || !sides.json.empty())
             return false;
-        // A token's parameter matches only its own spelling (equality.h).
-        if (std::ranges::any_of(sides.all, [](const Node* part) { return part->type.has(of::given); })) return false;
+        // A token's parameter equals only its own spelling (equality.h).
+        const auto is_given = [](const Node* part) { return part->type.has(of::given); };
+        if (asks == Asks::equality && std::ranges::any_of(sides.all, is_given)) return false;
         const bool converts_already = sides.literals.empty() && texts.size() == sides.texts.size();
         if (converts_already || !typed_.corrects("a TEXT column that is '007' does not equal the number 7"))
             return false;
