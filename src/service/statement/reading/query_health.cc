@@ -96,7 +96,8 @@ Status check_fault(const Run& run, const Fault& fault, Health worst, Warnings& w
 std::vector<Fault> faults_of_query(const Context& context, const query::QueryRequest& query) {
     const catalog::HealthReport::Ptr report = context.catalog.health();
     const catalog::SchemaFaults& schemas = report->schemas();
-    const bool has_wrong_results = catalog::has_wrong_results(*report->definitions());
+    // Any customer's event can cause such a warning, so it would tell one customer of another.
+    const bool has_wrong_results = !query.scope.has_customers() && catalog::has_wrong_results(*report->definitions());
     if (report->is_all_current() && !has_wrong_results && !schemas.concerns_queries()) return {};
     // EXPLAIN and DESCRIBE read no rows, and the worker says what is wrong with any other text that does not parse.
     const auto reads = sql::query_reads(query.sql, [](std::string_view) { return nullptr; });
