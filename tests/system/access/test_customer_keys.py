@@ -92,6 +92,8 @@ STATEMENTS = {
     "RebuildView": ["ALTER MATERIALIZED VIEW pages REBUILD"],
     "RefreshView": ["REFRESH MATERIALIZED VIEW pages"],
     "FlushView": ["FLUSH pages"],
+    "ChangeOmissions": ["ALTER MATERIALIZED VIEW pages RESEND UNMATCHED EVENTS",
+                        "ALTER MATERIALIZED VIEW pages ACCEPT OMISSIONS"],
     "DropObject": ["DROP TABLE notes"],
     "ChangeConnector": ["CREATE SINK k FROM events INTO out"],
     "ChangeAlert": ["CREATE ALERT a AS SELECT page FROM events"],
