@@ -209,7 +209,8 @@ def test_alter_and_insert_stay_within_a_keys_scope() -> None:
 
 def test_alter_insert_takes_parameters_on_the_postgres_port() -> None:
     with PostgresServer() as server, connect(server.postgres) as session:
-        session.execute("CREATE STREAM s (t TEXT, n INTEGER, r REAL, ok BOOLEAN, at TIMESTAMPTZ, raw BLOB) PARTITIONS 1")
+        session.execute("CREATE STREAM s (t TEXT, n INTEGER, r REAL, ok BOOLEAN, at TIMESTAMPTZ, raw BLOB) "
+                        "PARTITIONS 1")
         at = datetime.datetime(2026, 3, 5, 8, 15, tzinfo=datetime.timezone.utc)
         rows = [("it's $2 \\ --", -7, 0.5, True, at, b"\0\xff"), (None,) * 6]
         for mark in "%t", "%b":
