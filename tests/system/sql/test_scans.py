@@ -161,7 +161,7 @@ def test_scans_group_a_number_with_its_text_and_keep_fractions() -> None:
         events = (json.dumps({"u": values[n % len(values)], "n": n, "r": n + 0.5}) for n in range(33_000))
         assert server.post("s", "\n".join(events))[0] == 200
         groups = "SELECT u, count(*) / 2750 FROM s {} GROUP BY u"
-        assert server.sql(groups.format("")) == [[None, 1], [0, 2], [1.5, 2], [9, 3], ["-0", 1], ["09", 1], ["12", 1],
+        assert server.sql(groups.format("")) == [[None, 1], [0, 2], [1.5, 2], [9, 3], ["12", 1], ["-0", 1], ["09", 1],
                                                  ["x", 1]]
         for query in groups, "SELECT count(DISTINCT u), sum(n % 7), sum(r % 7), sum(n / 2) FROM s {} GROUP BY n > 99":
             assert "groups them as it reads" in str(server.sql("EXPLAIN " + query.format("")))
