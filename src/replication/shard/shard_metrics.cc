@@ -84,6 +84,7 @@ void register_metrics(obs::Metrics& metrics, const MetricSources& of) {
         "weir_omissions", "Events and values that flows have left out, by reason, as in sys.omissions.", false,
         [&apply] {
             std::vector<obs::Metrics::Sample> samples;
+            samples.reserve(record::all_omissions.size());
             for (const record::Omission why : record::all_omissions)
                 samples.push_back({{{"reason", std::string(record::omission_name(why))}},
                                    static_cast<double>(apply.omissions.at(static_cast<std::size_t>(why)).load())});

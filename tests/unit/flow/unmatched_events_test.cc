@@ -15,7 +15,8 @@ namespace {
 
 struct UnmatchedRun {
     void keep(std::int64_t offset, std::vector<MissingPartner> missing) const {
-        REQUIRE(events->keep({input, LogIndex(9), 0, offset, 0, offset, std::move(missing)}));
+        const Status kept = events->keep({input, LogIndex(9), 0, offset, 0, offset, std::move(missing)});
+        REQUIRE(kept);
     }
     std::vector<std::int64_t> take_due(std::int64_t append_ms) const {
         const std::vector<UnmatchedEvent> due = events->take_due(append_ms).value();

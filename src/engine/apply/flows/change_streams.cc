@@ -63,7 +63,7 @@ Status Applier::Flows::extend_change_streams(const View& source, bool has_other_
         if (reader->changes == nullptr) continue;
         const record::StreamPtr def = reader->output->def;
         reader->changes->set_columns(def->schema, source.shape());
-        const Status extended = [&]() -> Status {
+        Status extended = [&]() -> Status {
             const sql::CreateStream present = TRY(stored_stream(def->name, def->statement));
             sql::CreateStream next = TRY(settle_changes(present, &present, find_by_name()));
             if (has_other_keep) retain_as_kept(next, *source.shape());

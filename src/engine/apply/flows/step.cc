@@ -338,7 +338,7 @@ Status Applier::Flows::derive(View& view, Entry& entry) {
             // The error ends work whose results nobody takes. A flow with state must keep that whole.
             return view.waiting ? Status() : Error{Errc::cancelled, "the flow is skipped"};
         });
-    const auto unless_skipped = [&view](Status status) {
+    const auto unless_skipped = [&view](const Status& status) {
         return !status && view.is_skipped && status.error().code == Errc::cancelled ? Status() : status;
     };
     const bool is_traced = !view.waiting && self_.format() >= since::retractions;
