@@ -71,16 +71,16 @@ TEST_CASE("migration plan: an unchanged table needs nothing") {
 TEST_CASE("migration plan: a new column is staged only if old rows have values in it") {
     Migrating m;
     m.columns.push_back(their(4, "_key"));
-    CHECK(m.run() == "ADD COLUMN _own_key INTEGER");
+    CHECK(m.run() == "ADD COLUMN _own_key INTEGER BITS 32");
     CHECK(m.plan.columns[3].path == "_own_key");
     CHECK(!m.plan.lacks_values);
     m.columns[3].name = "tax";
     m.columns[3].has_missing = true;
-    CHECK(m.run() == "ADD COLUMN _weir_next_4 INTEGER FROM '$.tax'");
-    CHECK(m.plan.final_clauses == std::vector<std::string>{"ADD COLUMN \"tax\" INTEGER"});
+    CHECK(m.run() == "ADD COLUMN _weir_next_4 INTEGER BITS 32 FROM '$.tax'");
+    CHECK(m.plan.final_clauses == std::vector<std::string>{"ADD COLUMN \"tax\" INTEGER BITS 32"});
     CHECK(m.plan.columns[3].is_staged());
     m.state.is_filled = false;
-    CHECK(m.run() == "ADD COLUMN tax INTEGER");
+    CHECK(m.run() == "ADD COLUMN tax INTEGER BITS 32");
     CHECK(m.plan.lacks_values);
     m.options.adds = false;
     CHECK(m.run().empty());
@@ -140,7 +140,7 @@ TEST_CASE("migration plan: a new column with a renamed one's name gets a path of
     Migrating m;
     m.columns[1].name = "total_old";
     m.columns.push_back(their(4, "total"));
-    CHECK(m.run() == "RENAME COLUMN total TO total_old, ADD COLUMN total INTEGER FROM '$.column_4'");
+    CHECK(m.run() == "RENAME COLUMN total TO total_old, ADD COLUMN total INTEGER BITS 32 FROM '$.column_4'");
 }
 
 TEST_CASE("migration plan: a column that takes a dropped one's name takes its place") {
@@ -149,7 +149,7 @@ TEST_CASE("migration plan: a column that takes a dropped one's name takes its pl
     m.columns = {their(1, "id"), their(3, "total", "text")};
     CHECK(m.run() == "DROP COLUMN total, RENAME COLUMN note TO total");
     m.columns = {their(1, "id"), their(3, "note", "text"), their(4, "total")};
-    CHECK(m.run() == "ADD COLUMN _weir_next_4 INTEGER FROM '$.column_4'");
+    CHECK(m.run() == "ADD COLUMN _weir_next_4 INTEGER BITS 32 FROM '$.column_4'");
     m.options = {};
     CHECK(m.run().empty());
     CHECK(m.plan.columns.at(2).path == "total");
@@ -167,7 +167,20 @@ TEST_CASE("migration plan: a new type is converted if that loses nothing, and el
     m.columns = {their(1, "id"), their(2, "total", "int8"), their(3, "note")};
     CHECK(m.run().empty());
     m.options.retypes = true;
-    CHECK(m.run() == "ADD COLUMN _weir_next_3 INTEGER FROM '$.column_3'");
+    CHECK(m.run() == "ADD COLUMN _weir_next_3 INTEGER BITS 32 FROM '$.column_3'");
+}
+
+TEST_CASE("migration plan: an integer widens with its source, and an older source gets no BITS") {
+    Migrating narrow("id INTEGER BITS 32 PRIMARY KEY, total INTEGER BITS 32, note TEXT");
+    CHECK(narrow.run().empty());
+    narrow.columns[1] = their(2, "total", "int8");
+    CHECK(narrow.run() == "ALTER COLUMN total TYPE INTEGER");
+    Migrating older;
+    older.options.created_in = Format::v10;
+    CHECK(older.run().empty());
+    older.columns[1] = their(2, "total", "int8");
+    older.columns.push_back(their(4, "tax"));
+    CHECK(older.run() == "ADD COLUMN tax INTEGER");
 }
 
 TEST_CASE("migration plan: another key needs a copy, and no key is refused") {
@@ -215,7 +228,7 @@ TEST_CASE("migration plan: a new column with a masked column's name gets its mas
         CHECK(last_mask_warning_ms(m.plan.masks) == 0);
     };
     f("'$.note' AS LAST 4", "int4", "note TEXT FROM '$.column_4', ADD MASK ('$.column_4' AS LAST 4)");
-    f("'$.note' AS NULL", "int4", "note INTEGER FROM '$.column_4'");
+    f("'$.note' AS NULL", "int4", "note INTEGER BITS 32 FROM '$.column_4'");
     f("'$.note.mail' AS HASH", "text", "the MASK cannot apply because it is not JSON");
 }
 
@@ -277,7 +290,7 @@ TEST_CASE("migration plan: a new column does not get a path with the mask of ano
     Migrating m = with_masked_note("'$.column_4' AS NULL");
     m.columns[1].name = "total_old";
     m.columns.push_back(their(4, "total"));
-    CHECK(m.run().find("ADD COLUMN total INTEGER FROM '$.column_5'") != std::string::npos);
+    CHECK(m.run().find("ADD COLUMN total INTEGER BITS 32 FROM '$.column_5'") != std::string::npos);
 }
 
 TEST_CASE("migration plan: a masked mirror gets no new column that no statement has named") {
