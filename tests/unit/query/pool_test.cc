@@ -149,7 +149,9 @@ TEST_CASE("pool: names of columns have a bound together") {
         return "SELECT " + stars + " FROM (SELECT 1 AS " + name + ")";
     };
     CHECK(run(*pool, repeated(20)).starts_with("1|1|"));
-    CHECK(run(*pool, repeated(500)) == "too_large");
+    Sink sink;
+    REQUIRE(pool->run(request_for(repeated(500)), sink));
+    CHECK(sink.names.size() <= (1U << 20) + 500 * std::string_view(",:INTEGER").size());
 }
 
 TEST_CASE("pool: errors, with positions in the user's text") {
