@@ -63,7 +63,8 @@ def main() -> int:
         wait_until_idle(server)
         costs = {name: build_seconds(server, name) * 1e9 / count for name in AGGREGATES}
         for name, cost in costs.items():
-            print(f"a view with {AGGREGATES[name]:24}{cost:7.0f} ns for an event, {cost - costs['counts']:+.0f}", flush=True)
+            print(f"a view with {AGGREGATES[name]:24}{cost:7.0f} ns for an event, {cost - costs['counts']:+.0f}",
+                  flush=True)
         server.sql(DAYS)
         harness.wait_live(server, "days")
         wait_until_idle(server)

@@ -290,7 +290,8 @@ def test_an_erasure_reaches_what_flows_have_made_of_records_that_compaction_has_
                           "CREATE STREAM emails AS SELECT email FROM s",
                           "CREATE STREAM greetings AS SELECT 'hi ' || email AS text FROM emails",
                           "CREATE TABLE seen AS SELECT upper(email) AS email FROM s PRIMARY KEY (email)",
-                          "INSERT INTO v VALUES (1, 'old.q7'), (2, 'bob')", "UPDATE v SET email = 'new.q7' WHERE id = 1",
+                          "INSERT INTO v VALUES (1, 'old.q7'), (2, 'bob')",
+                          "UPDATE v SET email = 'new.q7' WHERE id = 1",
                           "ALTER STREAM s COMPACT"):
             server.sql(statement)
         wait_for(lambda: server.sql("SELECT count(*) FROM s") == [[2]], "the compaction")
