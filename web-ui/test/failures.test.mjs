@@ -26,6 +26,9 @@ for (const statement of [
   "CREATE TABLE prices (id INTEGER PRIMARY KEY, price REAL)",
   "INSERT INTO prices VALUES (1, 2)",
   "CREATE MATERIALIZED VIEW totals AS SELECT who, sum(n) AS n FROM orders GROUP BY 1",
+  "CREATE STREAM sold (item INTEGER)",
+  "CREATE STREAM priced AS SELECT s.item, p.price FROM sold s JOIN prices p ON p.id = s.item",
+  "INSERT INTO sold VALUES (7)",
   "CREATE SINK copy FROM orders INTO lake('orders')",
   "CREATE ALERT quiet AS SELECT 1 WHERE 0 EVERY 1h",
   "CREATE ALERT muted AS SELECT 1 WHERE 0 EVERY 1h",
@@ -100,6 +103,7 @@ const changes = {
     "change the retention": ["/s/orders/settings", "Change retention", (page) => page.getByRole("dialog").getByRole("combobox").first().selectOption("30d"), "Save"],
   },
   "ui/protection.tsx": { "protect a stream": ["/s/orders/settings", "Protect", "Protect"] },
+  "ui/omissions.tsx": { "resend unmatched events": ["/s/priced", "Resend unmatched events", "Resend"] },
   "stream/produce.tsx": { "send an event": ["/s/orders/send", "Send"] },
   "stream/upload.tsx": {
     "upload a file": ["/s/orders/send", upload, "Send 1 event"],
