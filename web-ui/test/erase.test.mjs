@@ -72,6 +72,8 @@ test("a wrong import is taken out of the totals, and a closed window is spared",
   await button("Keep the results of billed, and correct the others").click();
   await button("Delete 1 event").click();
   await button("Done").click();
+  await assert.rejects(rows("SELECT n FROM billed"), /billed has been incomplete/);
+  await node.sql("ALTER MATERIALIZED VIEW billed ACCEPT DELETED EVENTS");
   assert.deepEqual(await rows("SELECT paid.n, billed.n FROM paid, billed"), [[8, 100]]);
   noFaults(page);
   await page.context().close();
