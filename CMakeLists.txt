@@ -1,6 +1,6 @@
 # Weirhouse: one binary, `weir`. Each folder src/GROUP/NAME is a room (see src/README.md); room() below refuses a wrong edge.
 cmake_minimum_required(VERSION 3.25)
-project(weirhouse VERSION 0.9.0 LANGUAGES C CXX ASM)
+project(weirhouse VERSION 0.10.0 LANGUAGES C CXX ASM)
 
 set(CMAKE_CXX_STANDARD 20)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
@@ -198,7 +198,7 @@ foreach(dir IN ITEMS
     formats/record formats/schemas formats/parquet formats/xlsx formats/dialect
     language/syntax language/types language/binder language/sql language/pushdown language/pgsql
     storage/log storage/dedup storage/store
-    engine/stream engine/definitions engine/planner engine/durable engine/flow engine/doctor engine/apply engine/query
+    engine/stream engine/definitions engine/planner engine/durable engine/flow engine/doctor engine/query engine/apply
     replication/consensus replication/replica replication/shard replication/cluster
     service/auth service/connection service/catalog service/feed service/intake service/statement service/login service/adapters service/archive service/connect service/alert
     protocol/page protocol/http protocol/tcp protocol/kafka protocol/postgres

@@ -4,7 +4,7 @@ set -euo pipefail
 
 job_mb=1400       # what the compiler needs for the largest step
 test_mb=400       # what a system test needs, with its servers
-tests_per_core=4  # A system test waits for three quarters of its time.
+tests_per_core=3  # A system test waits for most of its time. More of them would only wait for a core.
 
 usage() {
   cat <<'TEXT'

@@ -6,7 +6,7 @@ usage: last_release.py path/to/weir [NAME ...]
 It takes the files of tests/sql, the manual's statements and the system tests from the commit in last-release.txt, and
 checks that the commands of that release still have their flags. With names, it runs only the tests whose names contain
 one of them: `.sql` gives the files, `manual_blocks` the manual, and `flags` the flags. last-release.toml lists
-the tests that may fail.
+the tests that may fail, under their lines of the upgrade's checklist.
 """
 import collections
 import gzip
@@ -22,8 +22,21 @@ from xml.etree import ElementTree
 
 HERE = Path(__file__).resolve().parent
 LISTS = tomllib.loads((HERE / "last-release.toml").read_text())
+EXCUSES = {name: line for line, names in LISTS["may_fail"].items() for name in names} | LISTS["reworded"]
 # Files of the release's tests that have a fault of their own. The present ones take their place.
 MENDED: tuple[str, ...] = ()
+# Fixes from the checklist, as (files, old, new). Without them, tests would end early and check nothing behind that.
+UPGRADE_STEPS = (
+    ("tests/system/**/*.py", '"backup", "restore", ', '"backup", "restore", "--resume", '),
+    ("web-ui/manual/backup.md", "\nweir backup restore ", "\nweir backup restore --resume "),
+    ("web-ui/manual/runbooks.md", "\nweir backup restore ", "\nweir backup restore --resume "),
+    ("tests/system/support/tls.py", '"WEIR_HTTP_HOSTS"', '"WEIR_INSECURE": "true", "WEIR_HTTP_HOSTS"'),
+    ("web-ui/manual/customers.md", "KEY, org INTEGER) PER CUSTOMER (org)",
+     "KEY, org INTEGER) PER CUSTOMER (org) KEY UNIQUE ACROSS CUSTOMERS"),
+    ("web-ui/manual/http.md", "/event?partition=3&", "/event?partition=0&"),
+    ("web-ui/manual/recipes.md", "NOT NULL PRIMARY KEY (device)", "NOT NULL PRIMARY KEY (device) DELETE WHEN false"),
+    ("web-ui/manual/tracking.md", "\nMASK (", "\nRETAIN 7d MASK ("),
+)
 NEWEST_FORMAT = re.compile(r"^FORMAT = \d+", re.M)
 COMMIT = (HERE / "last-release.txt").read_text().strip()
 PYTEST = os.environ.get("PYTEST", "/usr/bin/pytest")
@@ -41,15 +54,11 @@ def unpack(folder, weir):
     # The number of the newest data format is no promise, and many tests ask the harness for it.
     harness, present = harness_of(folder / "tests"), NEWEST_FORMAT.search(harness_of(HERE).read_text())[0]
     harness.write_text(NEWEST_FORMAT.sub(present, harness.read_text()))
-    # The upgrade step for a restore. Without it, these tests would end at the hold, and check nothing behind it.
-    for path in (folder / "tests" / "system").rglob("*.py"):
-        path.write_text(path.read_text().replace('"backup", "restore", ', '"backup", "restore", "--resume", '))
-    for page in "backup", "runbooks":
-        path = folder / "web-ui" / "manual" / f"{page}.md"
-        path.write_text(path.read_text().replace("\nweir backup restore ", "\nweir backup restore --resume "))
-    # The upgrade step for a server that has a host name and no keys.
-    path = folder / "tests" / "system" / "support" / "tls.py"
-    path.write_text(path.read_text().replace('"WEIR_HTTP_HOSTS"', '"WEIR_INSECURE": "true", "WEIR_HTTP_HOSTS"'))
+    for pattern, old, new in UPGRADE_STEPS:
+        paths = [path for path in folder.glob(pattern) if old in path.read_text()]
+        assert paths, f"no file {pattern} has {old}"
+        for path in paths:
+            path.write_text(path.read_text().replace(old, new))
     for name in MENDED:
         (folder / "tests" / name).write_bytes((HERE / name).read_bytes())
     program = folder / "build" / "release" / "weir"
@@ -120,7 +129,7 @@ def main():
         print(__doc__, file=sys.stderr)
         return 2
     weir, parts = Path(sys.argv[1]).resolve(), sys.argv[2:]
-    counts, unused = collections.Counter(), set(LISTS["may_fail"])
+    counts, unused = collections.Counter(), set(EXCUSES)
 
     def is_wanted(name):
         return not parts or any(part in name for part in parts)
@@ -129,9 +138,9 @@ def main():
         program = unpack(Path(folder), weir)
         for run in check_flags, run_sql_files, run_system_tests:
             for name, outcome, said in run(Path(folder), program, is_wanted):
-                if outcome == "FAILED" and name in LISTS["may_fail"]:
+                if outcome == "FAILED" and name in EXCUSES:
                     unused.discard(name)
-                    outcome, said = "allowed", LISTS["may_fail"][name]
+                    outcome, said = "allowed", EXCUSES[name]
                 counts[outcome] += 1
                 print(f"{outcome:7} {name}" + f": {said.strip(' :').rstrip()}" * (outcome != "ok"), flush=True)
     for name in sorted(filter(is_wanted, unused)):

@@ -1,4 +1,4 @@
-# For a tag such as v0.9.0: runs the tests, builds the packages, the portable programs and the images, and attaches them
+# For a tag such as v0.10.0: runs the tests, builds the packages, the portable programs and the images, and attaches them
 # with their checksums to a draft of the release.
 name: release
 

@@ -104,8 +104,8 @@ class ClickHouseTable:
     def __init__(self, house):
         self.sql = house.sql
         self.sql("CREATE TABLE theirs (n Nullable(Int32), g Int8, ts DateTime, owner String, extra Nullable(String), "
-                 "_partition UInt8, _offset UInt32, CONSTRAINT required CHECK n IS NOT NULL) ENGINE = MergeTree "
-                 "PARTITION BY g ORDER BY ts SETTINGS non_replicated_deduplication_window = 100")
+                 "id String, _partition UInt8, _offset UInt32, CONSTRAINT required CHECK n IS NOT NULL) "
+                 "ENGINE = MergeTree PARTITION BY g ORDER BY ts SETTINGS non_replicated_deduplication_window = 100")
 
     def columns(self):
         return dict(self.sql("SELECT name, type FROM system.columns WHERE table = 'theirs'"))

@@ -203,7 +203,7 @@ def test_asyncpg():
         async with connection.transaction():
             await connection.executemany(insert, [(3, *rest), (4, *rest)])
         assert await connection.copy_records_to_table("orders", records=[(5, *rest)], columns=[*ROW]) == "COPY 1"
-        line = '6,"Zoë\'s \\ ""x""",0.1,t,2026-03-29 00:30:00.123+00,\n'
+        line = '6,"Zoë\'s \\ ""x""",0.1,t,2026-03-29 00:30:00.123+00,web\n'
         assert await connection.copy_to_table("orders", source=io.BytesIO(line.encode()), format="csv") == "COPY 1"
         await connection.execute("CREATE STREAM sums (total DECIMAL(22, 2))")
         total = decimal.Decimal("12345678901234567890.12")

@@ -8,6 +8,7 @@ names contain one of them run.
 """
 import json
 import os
+import re
 import subprocess
 import sys
 import tempfile
@@ -23,6 +24,7 @@ from support.archives import Vault, wait_for_state  # noqa: E402
 from support.databases import LogicalPostgres  # noqa: E402
 from support.harness import FORMAT, SERVED_FORMAT, Server, wait_for  # noqa: E402
 from support.last_release import build_last_release  # noqa: E402
+from support.manual import MANUAL  # noqa: E402
 from support.mirrors import CHANGES, Case  # noqa: E402
 from support.postgres import FLAG, connect, port_in  # noqa: E402
 from support.released import WITH_CUSTOMERS, unpack_cluster  # noqa: E402
@@ -497,6 +499,57 @@ def test_the_old_program_reads_marks_and_an_undo_while_the_format_is_held() -> N
             assert "is intact" in vault.run("verify")
             with Server(vault.folder, env=vault.env) as old:
                 assert old.sql("SELECT * FROM t ORDER BY id") == [[1], [2]]
+
+
+# Objects and statements that lines of the checklist concern.
+AFFECTED = [
+    "CREATE STREAM s (id TEXT, k TEXT, note TEXT DEFAULT 'none', ts TIMESTAMP, DEDUP KEY (id) WITHIN 1d)",
+    "CREATE STREAM logs (n DECIMAL)",
+    "CREATE STREAM owned (org INTEGER) PER CUSTOMER (org)",
+    "CREATE TABLE t (k TEXT PRIMARY KEY, n INTEGER BITS 32)",
+    "CREATE STREAM joined AS SELECT n FROM s JOIN t ON t.k = s.k",
+    "CREATE MATERIALIZED VIEW old AS SELECT count(*) AS n FROM s WHERE ts < now() - 86400 REFRESH EVERY 1h",
+    "CREATE TABLE lists (id INTEGER PRIMARY KEY, a JSON)",
+    "CREATE MATERIALIZED VIEW stopped AS SELECT count(*) AS n FROM lists, json_each(lists.a)",
+    "INSERT INTO lists SELECT 1, ('[' || repeat('0,', 100000) || '0]')::json",
+    """CREATE ALERT quiet AS SELECT 1 WHERE false FORM '{"test": "absent"}' """,
+    """CREATE DASHBOARD board AS '{"title": "a", "tiles": [{"title": "a", "sql": "SELECT /* auto */ 1"}]}' """,
+    "CREATE SINK files FROM s INTO lake('s') FORMAT PARQUET",
+    "RESUME SINK files FROM BEGINNING",
+    "PAUSE SINK files",
+    "DELETE FROM s WHERE search('word')",
+    "SELECT * FROM generate_series(1, 10001)",
+]
+# The queries with these words must only run, because they need a database or a source to find something.
+UNAFFECTED = ("LIKE '%KEY%'", "sys.source_errors")
+
+
+def queries_of_the_checklist() -> list[str]:
+    """A fix is for the new program, and the queries for ClickHouse and MySQL are left out too."""
+    page = Path(MANUAL, "changes.md").read_text().partition("## New features")[0]
+    page = re.sub(r"\*Fix:\*.*|\*Find:\* in (ClickHouse|MySQL).*|^\|.*", "", page, flags=re.M)
+    return [code for code in re.findall(r"`([^`\n]+)`", page) if re.match(r"SHOW |SELECT (?!.*\.\.\.).* FROM ", code)]
+
+
+def test_the_queries_of_the_checklist_find_what_is_affected() -> None:
+    with tempfile.TemporaryDirectory(prefix="weir-test-") as lake, running(Programs.old), \
+            Server(env=KEYS | settings(None, lake="file://" + lake)) as old:
+        def post(path: str, body: str = "") -> dict[str, object]:
+            status, _, answer = old.request("POST", path, body, bearer("ops"))
+            assert status == 200, (path, body, answer)
+            return dict(json.loads(answer))
+
+        for statement in AFFECTED:
+            post("/v1/sql", statement)
+        post("/v1/streams/s/events", '{"id": "a", "k": "a", "user": []}\n' * 2)
+        post("/v1/streams/logs/events", '{"source": "a", "encoding": "latin1"}')
+        post("/v1/dashboards/board/link")
+        post("/v1/keys/site?role=public&streams=logs&origins=https://shop.example")
+        queries = queries_of_the_checklist()
+        assert len(queries) > 25, queries
+        for query in queries:
+            wait_for(lambda: post("/v1/sql", query)["rows"] not in ([], [[0]])
+                     or any(words in query for words in UNAFFECTED), query)
 
 
 def main() -> int:

@@ -53,14 +53,14 @@ SELECT account, units FROM last_use ORDER BY 1;
 -- What was deleted only in a flow does not come back.
 DELETE FROM priced WHERE id = 'a' CASCADE;
 ALTER STREAM billable REBUILD WITH CURRENT TABLES;
---> error: priced has lost events to a DELETE
+--> error: a DELETE has removed events of priced
 DELETE FROM usage WHERE id = 'a' CASCADE;
 DELETE FROM hours WHERE account = 'y';
 ALTER STREAM billable REBUILD WITH CURRENT TABLES;
---> error: hours has lost rows to a DELETE
-ALTER MATERIALIZED VIEW hours REBUILD;
---> error: would bring back
+--> error: a DELETE has removed rows of hours
 ALTER MATERIALIZED VIEW hours REBUILD FROM RETAINED;
+--> error: those would come back
+DROP MATERIALIZED VIEW hours CASCADE;
 DELETE FROM last_use WHERE account = 'y';
 ALTER TABLE last_use REBUILD;
 --> error: last_use has lost events to a DELETE

@@ -41,6 +41,6 @@ CREATE MATERIALIZED VIEW large AS SELECT count(*) AS n FROM (SELECT sum(j ->> 'q
 SELECT p.n, q, (SELECT sum(q) FROM codes JOIN o ON CAST(code AS INTEGER) = (j ->> 'q') % 4) AS asked, l.n AS large
   FROM paired p, computed, large l;
 --> n | q  | asked | large
---> 3 | 11 | 11    | 1
+--> 5 | 11 | 11    | 1
 CREATE MATERIALIZED VIEW older_large AS SELECT s FROM (SELECT sum(j ->> 'q') AS s FROM o) WHERE s > 1.5 SEMANTICS 7;
 --> warning: comparing a REAL

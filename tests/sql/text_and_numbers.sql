@@ -24,33 +24,48 @@ SELECT count(*) AS found FROM codes WHERE EXISTS (SELECT 1 FROM numbers WHERE n 
 --> error: TEXT is matched with a number
 SELECT count(*) AS found FROM codes WHERE k = (SELECT max(n) FROM numbers);
 --> error: TEXT is matched with a number
-SELECT k = 7 AS equal, k IN (7, 8) AS listed, k >= 7 AS ordered, CAST(k AS INTEGER) = n AS converted FROM codes, numbers;
+SELECT k = '007' AS equal, k >= 7 AS ordered, CAST(k AS INTEGER) = n AS converted FROM codes, numbers;
 --> no warnings
---> equal | listed | ordered | converted
---> 1     | 1      | 1       | 1
+--> equal | ordered | converted
+--> 1     | 1       | 1
 
--- Beside a constant, every form reads the text as a number.
-INSERT INTO codes VALUES ('120'), ('0120'), ('120.0'), ('12e1'), ('1.2e2'), ('1200E-1'), ('1200'), ('121'), ('x');
-SELECT count(*) FILTER (WHERE k = 120) AS a, count(*) FILTER (WHERE k BETWEEN 120 AND 120) AS b,
-  count(*) FILTER (WHERE k = 120.0) AS c, count(*) FILTER (WHERE k IN (120, 5)) AS d,
-  count(CASE k WHEN 120 THEN 1 END) AS e, count(*) FILTER (WHERE k IS NOT DISTINCT FROM 120) AS f,
-  count(*) FILTER (WHERE trim(k) = 120) AS g, count(*) FILTER (WHERE (k, 1) = (120, 1)) AS h FROM codes;
---> a | b | c | d | e | f | g | h
---> 6 | 6 | 6 | 6 | 6 | 6 | 6 | 6
-CREATE MATERIALIZED VIEW found AS SELECT count(*) AS n FROM codes WHERE k = 120;
-SELECT (SELECT count(*) FROM codes WHERE k = 120) AS by_key, (SELECT n FROM found) AS view,
-  (SELECT count(*) FROM codes WHERE k <> 120) AS others, (SELECT count(*) FROM codes WHERE k IN (120, 'x')) AS listed,
-  (SELECT count(*) FROM codes WHERE k = '120') AS spelled, (SELECT count(*) FROM codes WHERE k = 120 SEMANTICS 11) AS old;
---> by_key | view | others | listed | spelled | old
---> 6      | 6    | 4      | 7      | 1       | 1
-SELECT k FROM codes WHERE k IN (7, '120');
---> error: both a number and a text
+-- A TEXT column equals a number only in its shortest spelling. If it writes others, no form of the equality runs.
+SELECT k FROM codes WHERE k = 7;
+--> error: k of codes is TEXT that spells numbers with more zeros
+SELECT k FROM (SELECT * FROM codes) WHERE k IN (7, 8000);
+--> error: with more zeros
+SELECT CASE k WHEN 7 THEN 1 END FROM codes;
+--> error: with more zeros
+DELETE FROM codes WHERE k <> 7;
+--> error: with more zeros
+CREATE MATERIALIZED VIEW found AS SELECT count(*) AS n FROM codes WHERE k = 7;
+--> error: with more zeros
+SELECT count(*) AS old FROM codes WHERE k = 7 SEMANTICS 11;
+--> old
+--> 0
+-- One odd value fails no reader, and no change guesses whether it is meant.
+INSERT INTO codes VALUES ('7'), ('8'), ('120'), ('x');
+SELECT k FROM codes WHERE k = 7;
+--> warning: with more zeros
+--> k
+--> 7
+DELETE FROM codes WHERE k = 7;
+--> error: with more zeros
+SELECT k FROM codes WHERE CAST(k AS DECIMAL) = 7 AND k <> 'x' ORDER BY 1;
+--> k
+--> 007
+--> 7
+SELECT k FROM codes WHERE k IN (120, 'x') ORDER BY 1;
+--> no warnings
+--> k
+--> 120
+--> x
 SELECT k FROM codes WHERE k BETWEEN 7 AND '9';
 --> error: both a number and a text
-INSERT INTO codes VALUES ('12345678901234567890'), ('12345678901234567891');
+SELECT k FROM codes WHERE k = 120.0;
+--> error: a number that has several spellings
 SELECT k FROM codes WHERE k = 12345678901234567891;
---> k
---> 12345678901234567891
+--> error: a number that has several spellings
 
 -- Numbers in a TEXT column sort as text. Codes of one length sort alike either way.
 CREATE STREAM requests (took TEXT, zip TEXT, path TEXT);

@@ -14,6 +14,7 @@ from xdist.scheduler import LoadScopeScheduling
 pytest.register_assert_rewrite("support")
 
 from support import harness  # noqa: E402
+from support.caps import cap_all_servers  # noqa: E402
 from support.hurry import hurry  # noqa: E402
 
 DURATIONS = Path(__file__).with_name("durations.txt")
@@ -88,6 +89,8 @@ def pytest_runtest_protocol(item):
 def pytest_runtest_setup(item):
     if item.get_closest_marker("hurried"):
         hurry()
+    if item.get_closest_marker("capped"):
+        cap_all_servers()
 
 
 @pytest.hookimpl(hookwrapper=True)

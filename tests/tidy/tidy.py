@@ -223,6 +223,7 @@ TOKENIZERS = {
     "language/syntax/parser.cc": "parses queries and expressions",
     "language/syntax/stale_clause.cc": "finds the last two words of a query that may not parse",
     "language/sql/parse/parse.cc": "parses statements",
+    "language/sql/parse/parse_index.cc": "parses statements whose expressions may have operators that we lack",
     "language/sql/script.cc": "cuts scripts into statements",
     "language/sql/refresh.cc": "parses a refused view again, as one with REFRESH EVERY",
     "language/sql/parse/parse_flow.cc": "parses WINDOW, whose text takes the place of its name",

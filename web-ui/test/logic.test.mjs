@@ -3,8 +3,10 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
+import { Readable } from "node:stream";
 import test from "node:test";
 import { fileURLToPath, pathToFileURL } from "node:url";
+import { gzipSync } from "node:zlib";
 import { buildSync } from "esbuild";
 
 const src = path.join(path.dirname(fileURLToPath(import.meta.url)), "../src");
@@ -221,4 +223,49 @@ test("a series keeps its colour from chart to chart, and only errors are red", a
   assert.deepEqual(reds(["200", "404", "500", "504"], "status"), ["500", "504"]);
   assert.deepEqual(reds(["500", "no error", "failed"], "size"), ["failed"]);
   assert.deepEqual(reds(["info", "ERR"], "level"), ["ERR"]);
+});
+
+// limit: Queries: a download of a query's rows
+test("a download holds up to 256 MiB of rows, and then says how to get more", async (t) => {
+  Object.assign(globalThis, { location: new URL("http://127.0.0.1/"), addEventListener() {}, sessionStorage: localStorage, window: globalThis });
+  const { allRowsOf } = await load("sql/run.ts");
+  const row = Buffer.from(`["${"x".repeat((1 << 20) - 5)}"],`);
+  function* answer(mib) {
+    yield Buffer.from('{"columns":[{"name":"a"}],"rows":[');
+    for (let n = 0; n < mib; n++) yield row;
+    yield Buffer.from('[""]],"truncated":false}');
+  }
+  const download = (mib) => {
+    t.mock.method(globalThis, "fetch", async () => new Response(Readable.toWeb(Readable.from(answer(mib)))));
+    return allRowsOf({ statement: "SELECT 1", limits: {} }, new AbortController().signal);
+  };
+  assert.equal((await download(255)).rows.length, 256);
+  await assert.rejects(download(100_000), /at most 256 MiB of rows/);
+});
+
+// limit: Sending: a Parquet file or a workbook in the page
+// limit: Sending: a sample for
+test("the page takes a file of 64 MiB, also after unpacking, and sends 4 MiB of it for a proposal", async (t) => {
+  Object.assign(globalThis, { location: new URL("http://127.0.0.1/"), addEventListener() {}, sessionStorage: localStorage, window: globalThis });
+  const { proposalFor, sourceOf } = await load("stream/file.ts");
+  const { signal } = new AbortController();
+  const mib = new Blob([new Uint8Array(1 << 20)]);
+  const plain = (count) => new File(Array(count).fill(mib), "a.csv");
+  const packed = (count) => new File([gzipSync(new Uint8Array(count << 20), { level: 1 })], "a.csv.gz");
+  for (const file of [plain, packed]) {
+    assert.equal((await sourceOf(file(64), "", "", signal)).rows.size, 64 << 20);
+    await assert.rejects(sourceOf(file(300), "", "", signal), /files of up to 64.MiB/);
+  }
+  const sent = t.mock.method(globalThis, "fetch", async () => new Response("{}"));
+  for (const [count, isCut] of [[4, false], [64, true]]) {
+    await proposalFor("s", { rows: plain(count) }, {}, signal);
+    const [address, { body }] = sent.mock.calls.at(-1).arguments;
+    assert.deepEqual([body.size, String(address).includes("cut=true")], [4 << 20, isCut]);
+  }
+});
+
+test("the tests of the limits above have stayed within a cap on memory and CPU time", () => {
+  const { maxRSS, userCPUTime, systemCPUTime } = process.resourceUsage();
+  const [mib, seconds] = [maxRSS / 1024, (userCPUTime + systemCPUTime) / 1e6];
+  assert.ok(mib < 2000 && seconds < 240, `${mib} MiB and ${seconds} s`);
 });

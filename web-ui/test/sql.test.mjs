@@ -165,6 +165,7 @@ test("integers of 64 bits, key order, doubles of keys and empty texts are as the
   await page.context().close();
 });
 
+// limit: Queries: rows of a result
 test("the page shows the first rows of a long result, and its download has all of them or saves nothing", async () => {
   const page = await tab(at("SELECT n FROM generate_series(1, 12345) n"));
   await page.getByText("these are only its first 10,000 rows").waitFor();

@@ -336,3 +336,17 @@ test("a view shows the planner's warnings above its rows", async () => {
   noFaults(page);
   await page.context().close();
 });
+
+test("a table's definition lists its indexes, and leads to the statement for another", async () => {
+  await node.sql("CREATE TABLE tickets (id INTEGER PRIMARY KEY, owner TEXT)");
+  const page = await tab(`${node.url}/v/tickets/definition`);
+  const panel = page.getByRole("region", { name: "Indexes" });
+  await panel.getByText("Only a look-up by its key is fast.").waitFor();
+  await node.sql("CREATE INDEX by_owner ON tickets (owner)");
+  await panel.getByRole("row", { name: /by_owner.*\(owner\)/ }).waitFor();
+  await shot(page, "view-indexes");
+  await panel.getByRole("link", { name: "Create an index in SQL" }).click();
+  await page.getByText("CREATE INDEX ON tickets ()").first().waitFor();
+  noFaults(page);
+  await page.context().close();
+});

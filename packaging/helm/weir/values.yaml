@@ -1,5 +1,5 @@
 # An image built from packaging/Dockerfile, in a registry that your cluster can reach.
-image: weir:0.9.0
+image: weir:0.10.0
 # That of the image: amd64 or arm64. The pods run only on such machines.
 architecture: amd64
 # Secrets for a private registry, such as [{name: registry}].

@@ -46,6 +46,15 @@ void Console::errors(std::string_view lines, std::string_view next) const {
     error(printable(lines), next);
 }
 
+std::string printable_message(std::string_view text) {
+    std::string shown;
+    for (std::size_t end = text.find("\n  "); end != std::string_view::npos; end = text.find("\n  ")) {
+        shown += printable(text.substr(0, end)) + '\n';
+        text.remove_prefix(end + 1);
+    }
+    return shown + printable(text);
+}
+
 Exit print_text(const Console& console, std::string_view text) {
     console.write(text);
     console.flush();

@@ -46,6 +46,9 @@ Exit print_lines(const Console& console, std::string_view text);
 // For text that somebody else saved: on a terminal it must not move the cursor; a pipe gets it as it is.
 Exit print_foreign_lines(const Console& console, std::string_view text);
 
+// printable(), except that a message may go on in indented lines, as it does for the statements that it advises.
+std::string printable_message(std::string_view text);
+
 // Whether `stop_fd` is readable, or becomes so within that time: somebody wants the end. Of -1 it never is.
 bool is_stopped(int stop_fd, std::int64_t within_ms = 0);
 

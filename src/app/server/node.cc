@@ -507,6 +507,7 @@ void Node::make_services(const Opening& opening) {
     statements_->decode = [this](const record::StreamPtr& stream, std::string lines) {
         return intake::decode_lines({*catalog_, *metrics_, clock()}, stream, std::move(lines), true);
     };
+    statements_->keep_decoder = [this] { return intake::keep_decoder({*catalog_, *metrics_, clock()}); };
     catalog_->is_mirror = connect::is_mirror;
     statements_->connectors_of = [this](ObjectId id) { return connect::copies_in_connectors(*catalog_, id); };
     statements_->sinks_of = std::bind_front(connect::sink_states, connector_parts());

@@ -312,7 +312,7 @@ Status apply_keys(const SettingInput& input, Settings& settings) {
                 concat("; the key ", is_name(key.name) ? key.name : concat("number ", key.number), ' ', why),
                 static_cast<std::int64_t>(i));
         };
-        if (i >= keys_max) return wrong("is one too many");
+        if (i >= keys_max) return wrong(concat("is one too many, because the limit is ", keys_max));
         if (!is_name(key.name)) return wrong("has no good name");
         if (key.name == root_key_name) return wrong("has the name of the key in auth.root_key_file");
         const auto role = auth::parse_role(key.role);

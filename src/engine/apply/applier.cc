@@ -145,7 +145,7 @@ Status Applier::apply(log::Committed&& committed) {
         checkpoints_.add_log_bytes(bytes ? bytes->size() : committed.buffer->bytes);
         held_.push_back(bytes ? std::shared_ptr<const void>(std::move(bytes)) : std::move(committed.buffer));
     }
-    flows_->end_skips();
+    TRY(flows_->end_skips());
     if (present_.format >= since::log_history) position_.add_to_history(committed.is_command);
     if (is_new_term && recovered_ && outputs_.term_began) {  // in line with the answers to statements
         const log::ControlDone tell = [this, term = applied_term()](LogIndex, const Status&) {
@@ -587,6 +587,8 @@ Result<std::int64_t> Applier::settle(bool force) {
     const bool has_room = has_disk_space();
     // On a full disk, old files are removed at once, even if a query may still want them.
     unlinks_.run_due(disk_, has_room ? now_us : INT64_MAX, checkpoints_.durable());
+    if (flows_->skips()) unsettled_ = true;
+    TRY(flows_->end_skips());  // of a build, which waits between entries
     // No reader may see the rows of a skipped flow without the entry that stops it, which is in the queue already.
     if (flows_->skips()) return 0;
     const bool makes_room =
@@ -594,8 +596,10 @@ Result<std::int64_t> Applier::settle(bool force) {
     const bool room = has_room || makes_room;
     if (makes_room) checkpoints_.want();
     // Rows need less room than a checkpoint. After their commit, SQLite's log can be emptied and recovery can end.
-    if (!room && unsettled_ && disk_space_->has_room_for_rows() && (recovered_ || applied() >= options_.readable_from))
-        TRY(commit_rows(false));
+    // No DROP can come before that, so a replay leaves no room for one.
+    const bool rows_fit = recovered_ ? disk_space_->has_room_for_rows()
+                                     : applied() >= options_.readable_from && disk_space_->rows_barely_fit(unwritten());
+    if (!room && unsettled_ && rows_fit) TRY(commit_rows(false));
     // After a clean stop the tables hold everything, and reads begin on a full disk too.
     const bool writes_nothing = !recovered_ && !unsettled_ && !database_->has_waiting_writes();
     if (!room) {

@@ -125,6 +125,7 @@ struct ApplyCounters {  // read by metrics
     std::atomic<std::uint64_t> entries{0}, records{0}, decoded_again{0}, from_wal{0}, row_commits{0}, rows{0},
         checkpoints{0}, log_syncs{0}, spills{0};
     std::atomic<std::uint64_t> unplanned_decodes{0};  // events of which a flow read a column that its plan did not list
+    std::atomic<std::uint64_t> from_column_files{0};  // events that builds and repairs have not parsed
     std::atomic<std::uint64_t> late{0}, checkpoint_us{0}, checkpoint_index{0};
     std::atomic<std::uint64_t> deletions{0}, erased_index{0};  // purge.h
     // The present step of the purge ("": none), for how long it has waited there, and the free bytes that it waits for.
@@ -203,7 +204,8 @@ class Applier {
         // Null: no flow waits.
         std::function<Awaited(std::uint64_t wanted_bytes)> await_room = {};
         // A leader proposes it even before recovered(), and then with this append time, if its format allows.
-        std::function<void(const log::StopFlow&, std::int64_t append_ms)> flow_must_stop = {};
+        // True: neither it nor a DROP can reach the log while the flow waits, so this node must stop the flow itself.
+        std::function<bool(const log::StopFlow&, std::int64_t append_ms)> flow_must_stop = {};
     };
 
     // Opens the shard at its checkpoint. Errors: corrupt (says what and what to do), io, disk_full.
@@ -246,6 +248,8 @@ class Applier {
     std::shared_ptr<const log::EventCosts> event_costs() const { return costs_.event_costs(); }  // any thread
     // What the leader should propose at this append time. Costs a look at each stream.
     std::vector<log::Compact> due_compactions(std::int64_t now_ms) const;
+    // When the first DELETE of the open round was appended (definitions/erased_keys.h). Nothing: no round is open.
+    std::optional<std::int64_t> open_round_ms() const;
     // For streams with MIN (erasing/disk_cuts.h): what this node lacks, and what the leader should propose. Every node
     // calls both methods, several times a second.
     DiskShortfall measure_disk_shortfall();

@@ -47,6 +47,9 @@ class DiskSpace {
     // These are as of the last look().
     bool has_room() const { return has_room_; }
     bool has_room_for_rows() const { return has_room_for_rows_; }
+    bool rows_barely_fit(const Unwritten& unwritten) const {
+        return free_bytes_ >= options_.min_bytes / 8 + bytes_for_rows(unwritten);
+    }
     // Whether a build may go on. It must leave half of the reserve free, so that a DROP still fits.
     bool has_room_to_spare() const { return has_room_to_spare_; }
     bool is_short() const { return is_short_; }

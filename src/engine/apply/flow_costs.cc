@@ -12,6 +12,8 @@ constexpr std::int64_t long_stretch_us = 1'000;
 constexpr std::int64_t cpu_reading_lasts_us = 50'000;
 constexpr std::int64_t cost_news_us = 20'000, publish_costs_every_us = 250'000, shares_every_us = 1'000'000;
 constexpr double cost_half_life_us = 1'000'000;
+// A page is read, written to SQLite's log, and later copied from there.
+constexpr double missed_page_ns = 20'000, scattered_kept = 0.8;
 constexpr double shown_share_min = 0.005;
 constexpr std::int64_t busy_slowdown_max = 8;  // elapsed time above this multiple of the CPU time is a stall
 
@@ -50,6 +52,11 @@ void FlowCosts::note_events(ObjectId stream, LogIndex entry, std::uint64_t count
     publish_next_time();
 }
 
+void FlowCosts::note_cache_misses(ObjectId stream, std::uint64_t pages) {
+    if (const auto cost = streams_.find(stream); cost != streams_.end())
+        cost->second.fresh.missed_pages += static_cast<double>(pages);
+}
+
 void FlowCosts::measure_again(ObjectId stream) {
     if (!cpu_us_) return;
     (streams_[stream] = {}).measured_events = 0;
@@ -79,10 +86,12 @@ void FlowCosts::publish() {
             const double kept = std::exp2(-static_cast<double>(age_us) / cost_half_life_us);
             cost.faded = {kept * cost.faded.us + fresh.us, kept * cost.faded.events + fresh.events,
                           kept * cost.faded.entries + fresh.entries};
+            // One small commit, as at a checkpoint, says little about the next.
+            cost.scattered_ns = std::max(cost.scattered_ns * scattered_kept, fresh.missed_pages * missed_page_ns);
         }
         const double ns = 1000 * cost.faded.us;
         (*costs)[stream] = {ns / std::max(cost.faded.events, 1.0), ns / std::max(cost.faded.entries, 1.0),
-                            cost.measured_events};
+                            cost.measured_events, cost.scattered_ns};
     }
     published_.set(std::move(costs));
 }

@@ -49,8 +49,9 @@ class FlowCosts {
 
     void switch_to(Account account);  // only within a scope
     void note_events(ObjectId stream, LogIndex entry, std::uint64_t count);
-    void measure_again(ObjectId stream);  // call it when a new flow begins to read the stream
-    void forget(ObjectId stream);         // call it when no flow reads the stream
+    void note_cache_misses(ObjectId stream, std::uint64_t pages);  // while rows of its views were written
+    void measure_again(ObjectId stream);                           // call it when a new flow begins to read the stream
+    void forget(ObjectId stream);                                  // call it when no flow reads the stream
 
     // Whether flows have used so much CPU time since the last publish() that admission needs the new costs soon.
     bool has_news() const;
@@ -62,11 +63,12 @@ class FlowCosts {
 
   private:
     struct Sums {
-        double us = 0, events = 0, entries = 0;
+        double us = 0, events = 0, entries = 0, missed_pages = 0;
     };
     struct StreamCost {
         Sums fresh, faded;  // `fresh`: since the last publication; `faded`: earlier sums, decayed as of `faded_at_us`
         std::int64_t faded_at_us = 0;
+        double scattered_ns = 0;
         LogIndex last_entry;
         std::uint64_t measured_events = log::EventCost::sure_events;
     };

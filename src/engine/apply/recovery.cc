@@ -82,6 +82,7 @@ Status Applier::recover() {
     TRY(prefixed(database_->undo().roll_back(state_), options_.dir, ": "));
     TRY(flows_->overlong_texts.load(database_->connection()));
     TRY(flows_->load_unknown_zones());
+    TRY(flows_->held_rows.load(database_->connection()));
     TRY(flows_->omissions.load(database_->connection()));
     for (const auto& [id, view] : views_)
         if (flows_->overlong_texts.since_ms(id) || flows_->unknown_zones.contains(id.packed()) ||

@@ -212,12 +212,15 @@ Status Applier::remove_old_rows(View& view) {
     const bool watched = changes_.wants(view.id);
     const std::string old_rows = " FROM " + store::quote_name(view_table(view.id)) + " WHERE _k < ?1";
     const std::string key = stream::row_key_from(before_ms);
-    TRY(database_->run("INSERT OR REPLACE INTO _removed_rows SELECT ?2, _k" + old_rows + " ORDER BY _k DESC LIMIT 1",
-                       Value::of_blob(key), view.id.packed()));
+    const bool are_held = TRY(flows_->hold_rows_before(view, key));
+    if (!are_held)
+        TRY(database_->run(
+            "INSERT OR REPLACE INTO _removed_rows SELECT ?2, _k" + old_rows + " ORDER BY _k DESC LIMIT 1",
+            Value::of_blob(key), view.id.packed()));
     const auto remove = TRY(database_->prepare("DELETE" + old_rows + (watched ? " RETURNING _k" : "")));
     remove->bind(1, Value::of_blob(key));
     while (TRY(remove->step()))
-        changes_.row(view.id, remove->column(0).text);
+        changes_.row(view.id, remove->column(0).text, are_held);
     return {};
 }
 
@@ -257,6 +260,7 @@ Status Applier::write_row(View& view, std::string_view key, const std::vector<Va
                           const std::vector<Value>* before) {
     if (!view.readers.empty()) TRY(flows_->tell_readers(view, key, before, row));
     if (!writes_rows() || (view.table && view.table->stored_rows() != nullptr)) return {};
+    if (row == nullptr && TRY(flows_->note_gone_row(view, key))) return {};
     if (changes_.wants(view.id)) changes_.row(view.id, key);
     row_columns_.clear();
     for (std::size_t i = 0; row != nullptr && i < view.plan.columns.size(); i++)
@@ -332,9 +336,11 @@ Status Applier::write_view_rows(View& view) {
     const ViewDatabase::Statements& statements = database_->statements();
     view.touched = false;
     if (options_.measures_sizes) upkeep_->note_written(view.id);
+    (void)database_->connection().take_cache_misses();  // those of other work
     if ((view.op && view.op->has_dirty_rows()) || (view.table && view.table->has_dirty_rows()))
         TRY(take_dirty_rows(view));
     TRY(write_waiting_rows());
+    costs_.note_cache_misses(view.account().cause, database_->connection().take_cache_misses());
     if (!view.is_plain_view()) TRY(write_flow_counts(view));
     TRY(flows_->write_unknown_zones(view));
     TRY(flows_->write_omissions(view));

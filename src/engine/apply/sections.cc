@@ -4,11 +4,13 @@
 #include "apply/detail/state.h"
 #include "apply/erasing/purge.h"
 #include "apply/erasing/rewrites.h"
+#include "apply/erasing/upkeep.h"
 #include "apply/flows/flows.h"
 #include "apply/ids/dedup_ids.h"
 #include "apply/undo/undo.h"
 #include "base/format_rules.h"
 #include "base/limits.h"
+#include "definitions/indexes.h"
 #include "definitions/registry.h"
 #include "definitions/resent.h"
 #include "definitions/tables.h"
@@ -35,7 +37,11 @@ class Applier::Sections {
     Status apply(const log::Section& section, const log::EntryBuffer::Part* part) {
         part_ = part;
         const bool may_redefine = may_change_definitions(section);
+        // A build may begin, which must find the same changes of a table on every node.
+        if (may_redefine || std::holds_alternative<log::Retract>(section))
+            TRY(self_.rewrites_->close_round(append_ms_));
         TRY(std::visit(*this, section));
+        if (may_redefine) TRY(follow_indexes());
         return may_redefine && self_.present_.format >= since::customer_access ? follow_customer_access() : Status();
     }
 
@@ -46,6 +52,9 @@ class Applier::Sections {
         for (const auto& [id, record] : journal_)
             if (Stream* stream = find_stream(id)) TRY(stream->journal->append(record));  // else this entry dropped it
         TRY(self_.flows_->end_entry(append_ms_));
+        TRY(self_.flows_->release_held_rows());
+        for (const log::Erase* tombstones : tombstones_)
+            TRY(self_.rewrites_->hide_history(*tombstones, batches_, append_ms_));
         if (!answers_.empty()) self_.answers_.emplace_back(self_.applied(), std::move(answers_));
         return {};
     }
@@ -57,6 +66,7 @@ class Applier::Sections {
         if (stream == nullptr) return {};  // an earlier entry dropped it, and its events go with it
         TRY(self_.apply_batch(batch, part_, append_ms_));
         if (batch.count == 0) return {};
+        if (!tombstones_.empty()) batches_.push_back(&batch);
         TRY(self_.count_undecoded(*stream, batch, append_ms_));
         if (batch.stream.is_null()) mark_resent(batch);
         auto at = std::ranges::find_if(journal_, [stream](const auto& item) {
@@ -210,17 +220,25 @@ class Applier::Sections {
     }
 
     Status operator()(const log::Erase& erase) {
-        if (erase.step == log::Erase::Step::hidden_events) {
+        if (erase.step == log::Erase::Step::tombstones) {
+            tombstones_.push_back(&erase);
+            return {};
+        }
+        if (erase.step == log::Erase::Step::round) TRY(self_.rewrites_->close_round(append_ms_));
+        if (erase.step == log::Erase::Step::hidden_events || erase.step == log::Erase::Step::round) {
             TRY(self_.flush_logs());
             if (erase.flow == log::staging_stream) TRY(self_.trim_staging(append_ms_, true));
             return answer(self_.rewrites_->remove_hidden(erase.flow, append_ms_));
         }
         if (!erase.row_keys.empty()) self_.purge_->note_removed_rows();  // the log has them even if this is refused
         View* view = find_view(erase.flow);
-        if (view == nullptr) return answer(Error{Errc::not_found, "the flow was dropped or replaced"});
+        if (view == nullptr)
+            return answer(Error{erase.step == log::Erase::Step::whole_keys ? Errc::conflict : Errc::not_found,
+                                "the flow was dropped or replaced"});
         // A build reads tables and views as they were earlier, and how far it is differs between replicas.
         if (self_.format() >= since::retractions ? self_.flows_->is_needed_by_build(*view) : self_.flows_->has_builds())
             return answer(Error{Errc::building, "a flow is being built"});
+        if (erase.step == log::Erase::Step::whole_keys) return erase_whole_keys(*view, erase);
         TRY(self_.flows_->erase(*view, erase));
         if (erase.step != log::Erase::Step::list_keys) TRY(self_.flows_->refuse_earlier_runs(erase.flow));
         return answer({});
@@ -248,6 +266,7 @@ class Applier::Sections {
             TRY(self_.purge_->add(put, append_ms_));
             return answer({});
         }
+        if (put.kind == index_kind_name) return answer_or_stop(put_index(put));
         if (put.kind == stream_schemas_kind_name) return answer(self_.run_schema_command(put, append_ms_));
         if (put.kind == schema_kind_name || put.kind == subject_kind_name)
             return answer_or_stop(self_.put_in_registry(put, append_ms_));
@@ -256,6 +275,7 @@ class Applier::Sections {
 
     Status operator()(const log::ObjectDrop& drop) {
         if (drop.kind == "sink_dead_letter") self_.purge_->note_removed();  // it has the bytes of a row
+        if (drop.kind == index_kind_name) self_.upkeep_->note_indexes();
         return change_objects(self_.objects_.drop(drop));
     }
 
@@ -354,6 +374,23 @@ class Applier::Sections {
         return {};
     }
 
+    // Answers with `conflict` if the keys were made for another definition. That no row was there is an answer too,
+    // because the statement counts by it.
+    Status erase_whole_keys(View& view, const log::Erase& erase) {
+        if (view.type != FlowType::declared_table || view.table->stored_rows() == nullptr ||
+            view.output->def->version != erase.version)
+            return answer(make_error(Errc::conflict, view.name, " was altered meanwhile"));
+        const std::int64_t rows = TRY(self_.flows_->erase_whole_keys(view, erase));
+        TRY(self_.flows_->refuse_earlier_runs(erase.flow));
+        TRY(self_.rewrites_->hide_keys(erase, append_ms_));
+        TRY(self_.purge_->list({deletion_kind_name,
+                                "",
+                                {erase.author.key, view.name, erase.author.text, std::to_string(rows),
+                                 std::to_string(erase.flow.packed())}},
+                               append_ms_));
+        return answer(rows > 0 ? Status() : Error{Errc::not_found, "no row has such a key"});
+    }
+
     bool may_change_definitions(const log::Section& section) {
         if (const auto* refresh = std::get_if<log::Refresh>(&section)) {
             const View* view = find_view(refresh->view);
@@ -366,6 +403,28 @@ class Applier::Sections {
                std::holds_alternative<log::RenameStream>(section) || std::holds_alternative<log::RenameView>(section) ||
                std::holds_alternative<log::DropStream>(section) || std::holds_alternative<log::DropView>(section) ||
                std::holds_alternative<log::ViewLive>(section) || std::holds_alternative<log::Undo>(section);
+    }
+
+    // The relation may have changed since the statement looked at it.
+    Status put_index(log::ObjectPut put) {
+        put.body.resize(std::max(put.body.size(), CatalogKind::members_max));
+        const auto index = followed_index(self_.present_, IndexDefinition::of(put.name, put.body));
+        if (!index) return Error{Errc::not_found, "the table or view, or one of these columns, was dropped"};
+        TRY(check_new_index(self_.objects_.all(), *index));
+        put.body = index->body();
+        self_.upkeep_->note_indexes();
+        return self_.put_object(put, append_ms_);
+    }
+
+    Status follow_indexes() {
+        for (const IndexDefinition& index : indexes_in(self_.objects_.all())) {
+            self_.upkeep_->note_indexes();
+            const std::optional<IndexDefinition> next = followed_index(self_.present_, index);
+            if (next == index) continue;
+            TRY(self_.change_objects(next ? self_.objects_.put({index_kind_name, index.name, next->body()}, append_ms_)
+                                          : self_.objects_.drop({index_kind_name, index.name})));
+        }
+        return {};
     }
 
     // Updates the CustomerAccess objects in the same transaction as the definitions, so that a query always sees both
@@ -462,7 +521,9 @@ class Applier::Sections {
     std::size_t next_done_ = 0;
     const log::EntryBuffer::Part* part_ = nullptr;
     Status last_answer_;
-    std::shared_ptr<const std::string> resent_;  // flows read it at the end of the entry
+    std::vector<const log::Erase*> tombstones_;      // both point into the entry
+    std::vector<const log::BatchSection*> batches_;  // those after the first of them
+    std::shared_ptr<const std::string> resent_;      // flows read it at the end of the entry
     std::vector<std::pair<log::ControlDone, Status>> answers_;
     // One record for each stream that the entry has events of, in order of first touch; one for each tick and flush.
     std::vector<std::pair<ObjectId, log::JournalRecord>> journal_;

@@ -19,7 +19,7 @@ std::span<const CatalogKind> catalog_kinds() {
         for (const CatalogKinds& some :
              {saved_query_kinds(), dashboard_kinds(), registry_kinds(), revised_kinds(), directory_kinds(),
               plain_view_kinds(), key_kinds(), deletion_kinds(), archive_kinds(), undo_kinds(), refresh_kinds(),
-              customer_access_kinds(), connection_kinds(), masked_name_kinds()})
+              customer_access_kinds(), connection_kinds(), masked_name_kinds(), index_kinds()})
             all.insert(all.end(), some.begin(), some.end());
         return all;
     }();
@@ -42,6 +42,9 @@ Status check_object(const CatalogKind& kind, std::string_view name, const Object
         if (body[i].find('\0') != std::string::npos)
             return make_error(Errc::invalid_argument, member.name, " holds a NUL");
         if (body[i].size() <= member.bytes_max) continue;
+        if (is_binding(member))
+            return make_error(Errc::too_large, "the column lists of all that a ", kind.noun,
+                              " reads are limited to 1 MiB; read fewer or narrower tables");
         const bool is_round = member.bytes_max % limits::kib == 0;
         return make_error(
             Errc::too_large, "the member ", member.name, " of a ", kind.noun, " is limited to ",

@@ -50,7 +50,7 @@ struct ViewDefinition {
     std::vector<OversizedColumn> oversized = {};
     FlowType type = FlowType::aggregation;
     bool has_row_per_group = false;  // see ViewPlan
-    // Why some of its values may be wrong. Readers are warned, and its health stays as it is.
+    // Why some of its values may be wrong. See catalog/wrong_results.h.
     std::vector<std::string> wrong_results = {};
     bool has_purged_results = false;  // it counts events that DELETE ... KEEP RESULTS has removed
 

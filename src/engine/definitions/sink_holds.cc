@@ -1,5 +1,6 @@
 #include "definitions/sink_holds.h"
 
+#include "base/ascii.h"
 #include "base/concat.h"
 #include "base/json.h"
 #include "base/limits.h"
@@ -14,13 +15,18 @@ namespace {
 
 constexpr std::size_t connector_id_member = 1, connector_text_member = 2;  // of kinds/revised.cc
 
-// Returns no offsets, which keeps all events, until the sink has logged a position in its present epoch.
-std::vector<std::int64_t> written_offsets(const ObjectMap& objects, const CatalogObject& sink, const Json& definition) {
+// Returns an empty object until the sink has logged a position in its present epoch.
+Json logged_progress(const ObjectMap& objects, const CatalogObject& sink, const Json& definition) {
     const auto part = objects.find({"connector_state", concat('c', sink.body[connector_id_member], ".progress")});
-    if (part == objects.end()) return {};
+    if (part == objects.end()) return Json::object();
     const Json progress = json_or_null<Json>(part->second->body[connector_text_member]);
-    if (!progress.is_object() || progress.value("epoch", "") != definition.value("epoch", "")) return {};
-    return progress.value("offsets", std::vector<std::int64_t>());
+    return progress.is_object() && progress.value("epoch", "") == definition.value("epoch", "") ? progress
+                                                                                                : Json::object();
+}
+
+// Without offsets, all events are kept.
+std::vector<std::int64_t> written_offsets(const ObjectMap& objects, const CatalogObject& sink, const Json& definition) {
+    return logged_progress(objects, sink, definition).value("offsets", std::vector<std::int64_t>());
 }
 
 }  // namespace
@@ -81,6 +87,20 @@ Backlogs sink_backlogs(const ObjectMap& objects) {
         add_needed_offsets(backlogs.try_emplace(stream, offsets).first->second, offsets);
     }
     return backlogs;
+}
+
+KeyedSinks keyed_sinks(const ObjectMap& objects) {
+    KeyedSinks sinks;
+    for (const auto& [name, sink] : objects_of(objects, *find_catalog_kind("connector"))) {
+        const Json definition = json_or_null<Json>(sink->body[connector_text_member]);
+        if (!definition.is_object() || definition.value("is_source", false) || !definition.value("is_keyed", false) ||
+            definition.value("is_detached", false))
+            continue;
+        const std::int64_t entry = logged_progress(objects, *sink, definition).value("held_entry", std::int64_t{0});
+        std::vector<std::int64_t>& written = sinks[lower_ascii(definition.value("relation", ""))];
+        written.insert(std::ranges::upper_bound(written, entry), entry);
+    }
+    return sinks;
 }
 
 void add_needed_offsets(std::vector<std::int64_t>& needed, const std::vector<std::int64_t>& other) {

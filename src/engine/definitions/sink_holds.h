@@ -40,6 +40,11 @@ StreamHolds stream_holds(const ObjectMap& objects);
 using Backlogs = std::map<ObjectId, std::vector<std::int64_t>>;
 Backlogs sink_backlogs(const ObjectMap& objects);
 
+// The sinks of views and tables, by the relation's name in lower case. Each number is the last entry whose held rows a
+// sink has written (flow/held_rows.h), and they ascend.
+using KeyedSinks = std::map<std::string, std::vector<std::int64_t>>;
+KeyedSinks keyed_sinks(const ObjectMap& objects);
+
 // Lowers `needed` so that it also has what `other` needs.
 void add_needed_offsets(std::vector<std::int64_t>& needed, const std::vector<std::int64_t>& other);
 // Whether `needed` has one of the partition's events below `end`.

@@ -38,6 +38,9 @@ CREATE TABLE IF NOT EXISTS _views(view INTEGER PRIMARY KEY, row_count INTEGER NO
   filtered INTEGER NOT NULL, windowed INTEGER NOT NULL, late INTEGER NOT NULL, open_groups INTEGER NOT NULL);
 CREATE TABLE IF NOT EXISTS _view_windows(view INTEGER PRIMARY KEY, kind TEXT);
 CREATE TABLE IF NOT EXISTS _removed_rows(view INTEGER PRIMARY KEY, last_key BLOB NOT NULL);
+CREATE TABLE IF NOT EXISTS _held_rows(view INTEGER PRIMARY KEY, first INTEGER NOT NULL, released INTEGER NOT NULL,
+  whole INTEGER NOT NULL, rows INTEGER NOT NULL, bytes INTEGER NOT NULL, first_entry INTEGER NOT NULL,
+  last_entry INTEGER NOT NULL, lost_entry INTEGER NOT NULL);
 CREATE TABLE IF NOT EXISTS _erased_rows(view INTEGER PRIMARY KEY, rows INTEGER NOT NULL);
 CREATE TABLE IF NOT EXISTS _overflows(view INTEGER PRIMARY KEY, results INTEGER NOT NULL);
 CREATE TABLE IF NOT EXISTS _row_views(view INTEGER PRIMARY KEY, clock INTEGER, bucket_part INTEGER, kept_from INTEGER,
@@ -96,7 +99,7 @@ constexpr int changes_kept = 100;
 // _waits: the flows that withhold a result for one partition (flows/waits.cc). It is this node's own, like _limits.
 // _disk_cuts: the streams that MIN has cut, last at `time`. It has removed nothing that arrived since `kept_since`.
 // _cut_times: bounds of the event times that those cuts have removed, in milliseconds.
-// _removed_rows: the greatest _k that KEEP has removed from a view.
+// _removed_rows: the greatest _k that KEEP has removed from a view, and that is not held. _held_rows: flow/held_rows.h.
 // _erased_rows: the flows that DELETE has changed. `rows` counts only in a view with a row for each group.
 // _watermarks.partition, of the right stream of a join: its number plus right_partitions_from.
 constexpr int right_partitions_from = 1'000'000;
@@ -116,6 +119,9 @@ inline std::string view_table(ObjectId id) {
 }
 inline std::string late_table(ObjectId id) {
     return "l" + id.file_text();
+}
+inline std::string held_table(ObjectId id) {
+    return "held_" + id.file_text();
 }
 // Before view_table(): a copy that is being filled, and will replace it (flow/wide_rows.h).
 constexpr std::string_view compacted_prefix = "compacted_";

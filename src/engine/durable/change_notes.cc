@@ -16,7 +16,7 @@ void drop_repeated(std::vector<std::string>& keys) {
 
 void ChangeNotes::watch(log::Watch&& watch, LogIndex visible) {
     watch_ = std::move(watch);
-    std::erase_if(views_, [this](const auto& noted) { return !watch_.views.contains(noted.first); });
+    std::erase_if(views_, [this](const auto& noted) { return !watch_.views.contains(noted.first.first); });
     if (!watch_.told) return streams_.clear();
     watch_.told({watch_.number, visible, {}, {}});
 }
@@ -25,8 +25,8 @@ void ChangeNotes::stream(ObjectId id) {
     if (watch_.told) streams_.push_back(id);
 }
 
-void ChangeNotes::row(ObjectId view, std::string_view key) {
-    Noted& noted = views_[view];
+void ChangeNotes::row(ObjectId view, std::string_view key, bool is_held) {
+    Noted& noted = views_[{view, is_held}];
     if (noted.rows.too_many) return;
     // At each doubling, so that a row costs O(log rows).
     if (noted.rows.keys.size() >= noted.tidy_at) {
@@ -49,7 +49,8 @@ void ChangeNotes::tell(LogIndex visible) {
     if (!watch_.told) return;
     log::Changes changes{watch_.number, visible, std::exchange(streams_, {}), {}};
     for (auto& [view, noted] : views_) {
-        noted.rows.view = view;
+        noted.rows.view = view.first;
+        noted.rows.are_held = view.second;
         drop_repeated(noted.rows.keys);
         changes.views.push_back(std::move(noted.rows));
     }

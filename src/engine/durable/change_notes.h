@@ -7,6 +7,7 @@
 #include <cstddef>
 #include <map>
 #include <string_view>
+#include <utility>
 
 namespace weir::apply {
 
@@ -20,7 +21,8 @@ class ChangeNotes {
     bool is_watched() const { return watch_.told != nullptr; }
     bool wants(ObjectId view) const { return watch_.views.contains(view); }
     void stream(ObjectId id);
-    void row(ObjectId view, std::string_view key);
+    void row(ObjectId view, std::string_view key, bool is_held = false);
+    void all_rows(ObjectId view) { views_[{view, false}].rows = {view, {}, true}; }
     // Tells what was noted, after the row commit of `visible`.
     void tell(LogIndex visible);
 
@@ -32,7 +34,7 @@ class ChangeNotes {
     };
     log::Watch watch_;
     std::vector<ObjectId> streams_;
-    std::map<ObjectId, Noted> views_;
+    std::map<std::pair<ObjectId, bool>, Noted> views_;
 };
 
 }  // namespace weir::apply

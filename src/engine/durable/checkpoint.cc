@@ -233,7 +233,8 @@ std::string ViewRecord::encode() const {
     MessageWriter out(bytes);
     view_fields(out, *this);
     out(engines);
-    const bool has_shown_by = !state.shown_by.empty() || history.counts.retried > 0;
+    const bool has_retried = history.counts.retried > 0 || history.has_erasures();
+    const bool has_shown_by = !state.shown_by.empty() || has_retried;
     const bool has_erasure_field = history.has_erased_groups || history.has_purged_results() || has_shown_by;
     const bool has_spans = !history.kept_results.empty() || has_erasure_field;
     const bool has_sixth_fields = state.stopped_ms != 0 || history.has_inherited_flush || has_spans;
@@ -248,7 +249,8 @@ std::string ViewRecord::encode() const {
     if (has_spans) out.list(history.kept_results, [&out](const TimeSpan& span) { out(span.first_ms, span.last_ms); });
     if (has_erasure_field) out(history.has_erased_groups, history.purged_through_ms);
     if (has_shown_by) out(state.shown_by);
-    if (history.counts.retried > 0) out(history.counts.retried);
+    if (has_retried) out(history.counts.retried);
+    if (history.has_erasures()) out(history.erased_ms, history.erased_hashes, history.has_untraced_erasures);
     return bytes;
 }
 
@@ -271,6 +273,7 @@ Result<ViewRecord> ViewRecord::decode(std::string_view bytes) {
     if (in.goes_on()) in(record.history.has_erased_groups, record.history.purged_through_ms);
     if (in.goes_on()) in(record.state.shown_by);
     if (in.goes_on()) in(record.history.counts.retried);
+    if (in.goes_on()) in(record.history.erased_ms, record.history.erased_hashes, record.history.has_untraced_erasures);
     if (!in.is_whole() || record.kind > FlowKind::table)
         return Error{Errc::corrupt, "a view's record in the checkpoint is malformed"};
     return record;

@@ -127,6 +127,11 @@ struct FlowHistory {
     // DELETE ... KEEP RESULTS has removed events up to this event time, so their results cannot be computed again. Of a
     // rollup, any value but INT64_MIN says that its source's events no longer give all its totals. Format 11.
     std::int64_t purged_through_ms = INT64_MIN;
+    // The last DELETE that removed results whose events may stay (apply/erasing/erasures.cc). Format 11.
+    std::int64_t erased_ms = INT64_MIN;
+    std::uint64_t erased_hashes = 0;
+    bool has_untraced_erasures = false;
+    bool has_erasures() const { return erased_ms != INT64_MIN; }
     bool has_purged_results() const { return purged_through_ms != INT64_MIN; }
     bool has_kept_rows() const { return kept_before_ms != INT64_MIN; }
 };

@@ -402,6 +402,13 @@ Result<RowWrite> GroupStore::drop(const log::GroupDrop& section, std::int64_t ap
     return RowWrite([section](store::Database& tables) { return write_drop(tables, section); });
 }
 
+bool GroupStore::has_offsets_in(ObjectId stream) const {
+    return std::ranges::any_of(groups_, [stream](const auto& group) {
+        const auto first = group.second.offsets.lower_bound({stream, 0});
+        return first != group.second.offsets.end() && first->first.stream == stream;
+    });
+}
+
 RowWrite GroupStore::forget_stream(ObjectId stream) {
     const std::size_t before = offsets_;
     for (auto& [name, group] : groups_) {

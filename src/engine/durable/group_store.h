@@ -90,6 +90,7 @@ class GroupStore {
     Result<RowWrite> drop(const log::GroupDrop& section, std::int64_t append_ms, const std::vector<log::Leap>& leaps);
     RowWrite forget_stream(ObjectId stream);        // empty: no group had offsets in it
     Status collect(stream::StateChanges& changes);  // for a checkpoint: what changed since the last one
+    bool has_offsets_in(ObjectId stream) const;
 
   private:
     Status check_room_for(const std::string& name) const;

@@ -19,11 +19,16 @@ struct SelectedRecords {
     PartitionNo partition = 0;
     record::Record last = {};
     std::string padded = {};
+    std::int64_t last_offset = 0;  // that was decoded
 
     // False: the batch has no more.
     Result<bool> decode_next(record::JsonDecoder& decoder, const record::Schema& schema, record::ColumnBatch& out) {
-        constexpr std::ptrdiff_t padding_bytes = record::JsonDecoder::padding_bytes;
         if (!TRY(records.next(last))) return false;
+        decode_last(decoder, schema, out);
+        return true;
+    }
+    void decode_last(record::JsonDecoder& decoder, const record::Schema& schema, record::ColumnBatch& out) {
+        constexpr std::ptrdiff_t padding_bytes = record::JsonDecoder::padding_bytes;
         record::StoredEvent event = record::stored_event(last, partition);
         // Most values have other records behind them, which serve as their padding.
         if (!last.has_value || records.bytes().end() - last.value.end() < padding_bytes) {
@@ -31,28 +36,24 @@ struct SelectedRecords {
             event.bytes = std::string_view(padded).substr(0, last.value.size());
         }
         decoder.decode_selected(schema, event, out);
-        return true;
+        last_offset = last.offset;
     }
     std::size_t last_bytes() const {
         return last.value.size() + record::JsonDecoder::padding_bytes + last.key.size() + last.headers.size();
     }
 };
 
-struct RecordRange {
-    std::size_t first = 0, count = 0;
-};
+}  // namespace
 
-Status decode_whole(record::JsonDecoder& decoder, const record::Schema& schema, std::string_view batch,
-                    PartitionNo partition, RecordRange range, record::ColumnBatch& out) {
+Status decode_offsets(record::JsonDecoder& decoder, const record::Schema& schema, std::string_view batch,
+                      PartitionNo partition, log::OffsetRange offsets, record::ColumnBatch& out) {
     SelectedRecords records{TRY(open_records(batch)), partition};
     out.reset(schema);
     decoder.select(schema, {});
-    for (std::size_t i = 0; i < range.first + range.count; ++i)
-        TRY(i < range.first ? records.records.next(records.last) : records.decode_next(decoder, schema, out));
+    while (TRY(records.records.next(records.last)) && records.last.offset < offsets.to)
+        if (records.last.offset >= offsets.from) records.decode_last(decoder, schema, out);
     return {};
 }
-
-}  // namespace
 
 Result<LogIndex> JournalWalk::next_index() {
     // Ends: a reader is opened only for records that no earlier one had.
@@ -126,7 +127,7 @@ Status BatchParts::decode(record::JsonDecoder& decoder, const record::Schema& sc
                           const WantedColumns& wanted, const std::function<void()>& after_part) {
     constexpr std::size_t part_bytes_max = 4 * limits::mib;
     SelectedRecords records{TRY(open_records(batch_)), next_.partition};
-    for (std::size_t first = 0;;) {
+    for (log::OffsetRange offsets{0, 0};;) {
         columns.reset(schema);
         decoder.select(schema, wanted.columns);
         // Avro and Protobuf can be much larger as JSON.
@@ -135,18 +136,18 @@ Status BatchParts::decode(record::JsonDecoder& decoder, const record::Schema& sc
                                     TRY(records.decode_next(decoder, schema, columns));)
             bytes += records.last_bytes();
         if (columns.rows == 0) return {};
+        offsets = {offsets.to, records.last_offset + 1};
         for (std::size_t c = 0; c < wanted.columns.size(); ++c)
             columns.columns[c].is_skipped = !wanted.columns[c];
-        columns.columns.whole = [&decoder, &schema, batch = batch_, partition = next_.partition, first,
+        columns.columns.whole = [&decoder, &schema, batch = batch_, partition = next_.partition, offsets,
                                  rows = columns.rows, on_read = wanted.on_unexpected_read,
                                  whole = record::ColumnBatch()]() mutable -> const record::ColumnBatch& {
             if (whole.rows > 0) return whole;
             on_read(rows);
-            const Status decoded = decode_whole(decoder, schema, batch, partition, {first, rows}, whole);
+            const Status decoded = decode_offsets(decoder, schema, batch, partition, offsets, whole);
             CHECK(decoded.has_value());  // the same records have been read before
             return whole;
         };
-        first += columns.rows;
         TRY(add(columns));
         after_part();
     }

@@ -88,6 +88,10 @@ struct WantedColumns {
     std::function<void(std::size_t events)> on_unexpected_read;
 };
 
+// Decodes all columns of a batch's events at these offsets. Errors: corrupt.
+Status decode_offsets(record::JsonDecoder& decoder, const record::Schema& schema, std::string_view batch,
+                      PartitionNo partition, log::OffsetRange offsets, record::ColumnBatch& out);
+
 // Hands on the parts of one batch in order, each without a gap, and without the events below the partition's start.
 class BatchParts {
   public:

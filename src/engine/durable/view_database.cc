@@ -4,6 +4,8 @@
 #include "base/format_rules.h"
 #include "base/limits.h"
 #include "base/wire.h"
+#include "definitions/erased_keys.h"
+#include "definitions/indexes.h"
 #include "definitions/resent.h"
 #include "definitions/tables.h"
 #include "durable/activity_tables.h"
@@ -61,8 +63,8 @@ Status ViewDatabase::open() {
 }
 
 Status ViewDatabase::create_tables() {
-    for (const char* ddl :
-         {tables_ddl, group_tables_ddl, transaction_tables_ddl, resent_ddl, activity_ddl, fields_ddl, lost_offsets_ddl})
+    for (const char* ddl : {tables_ddl, group_tables_ddl, transaction_tables_ddl, resent_ddl, activity_ddl, fields_ddl,
+                            lost_offsets_ddl, indexes_ddl, erased_keys_ddl})
         TRY(exec(ddl));
     auto read = TRY(prepare("PRAGMA user_version"));
     const bool has_version = TRY(read->step()) && read->column(0).integer == tables_version;

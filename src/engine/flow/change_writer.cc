@@ -172,7 +172,7 @@ Status ChangeWriter::end_entry(DerivedLog& log, FlowCounts& counts) {
                     false));
         return true;
     });
-    if (!written || state_->bytes() <= limits::view_state_bytes_max) return written;
+    if (!written || state_->bytes() <= state_bytes_max_) return written;
     return Error{Errc::too_large, "the keys of its rows have more than 4 GiB: DROP it, and give its view a KEEP"};
 }
 

@@ -11,6 +11,7 @@
 // `window` is row_key_from() of the time by which KEEP removes the row, or of INT64_MAX.
 #pragma once
 
+#include "base/limits.h"
 #include "flow/deriver.h"
 #include "flow/follower.h"
 #include "record/fingerprint.h"
@@ -52,6 +53,7 @@ class ChangeWriter final : public Follower, public Deriver {
     // Returns an offset before which no present row has its last record. Cost: all windows.
     Result<std::int64_t> first_needed_offset();
     stream::Timeline& state() { return *state_; }
+    void set_state_bytes_max(std::uint64_t bytes) { state_bytes_max_ = bytes; }
 
   private:
     struct Member {
@@ -71,6 +73,7 @@ class ChangeWriter final : public Follower, public Deriver {
     stream::StateDrafts& drafts_;
     record::FingerprintKey secret_;  // for sql::hidden_key_column
     bool hides_key_ = false;
+    std::uint64_t state_bytes_max_ = limits::view_state_bytes_max;
     EndOffset end_offset_;
     std::unique_ptr<stream::Timeline> state_;
     record::StreamPtr source_;

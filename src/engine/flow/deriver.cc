@@ -134,8 +134,11 @@ class Projection {
             const std::string message =
                 concat(column.empty() ? "in a condition or a join, " : concat("in column ", column, ", "),
                        record::omission_text(why),
-                       why == record::Omission::failed ? "; run the SELECT as a query to see its error"
-                                                       : "; TRY_CAST gives NULL for it");
+                       why == record::Omission::failed
+                           ? "; run the SELECT as a query to see its error. If it has none, a text is too long: "
+                             "a function in a flow can make 64 KiB, or 16 times the texts that it reads, and an "
+                             "event can give it a JSON patch of 4 KiB or a JSON path of 1,000 bytes"
+                           : "; TRY_CAST gives NULL for it");
             TRY(reject(origins[rejected_.begin()->first], partition, log, message, "failed_expression", column));
         }
         return count;

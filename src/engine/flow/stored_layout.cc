@@ -4,6 +4,7 @@
 #include "definitions/tables.h"
 #include "durable/change_notes.h"
 #include "durable/view_database.h"
+#include "flow/row_indexes.h"
 #include "flow/stored_rows.h"
 #include "flow/table_item.h"
 #include "planner/flow_plan.h"
@@ -89,8 +90,10 @@ Status StoredRows::set_layout(const RowLayout& layout) {
     statements_ = {};
     TRY(database.begin());
     layout_undo_end_ = TRY(database.undo().add_definitions(name_));
-    TRY(database.redefine(
-        {{name_, layout.table_ddl(name_)}, {name_ + "_by_key", key_index_ddl(name_, table_->primary_key)}}));
+    ViewDatabase::SqlDefinitions definitions = TRY(renamed_row_indexes(database, name_, layout));
+    definitions.emplace_back(name_, layout.table_ddl(name_));
+    definitions.emplace_back(name_ + "_by_key", key_index_ddl(name_, table_->primary_key));
+    TRY(database.redefine(definitions));
     return prepare();
 }
 
@@ -117,9 +120,13 @@ Result<bool> StoredRows::alter_in_place(const record::StreamPtr& table, const Co
 
 // ---- Between entries
 
+// Until a checkpoint has the new layout, a restart restores the earlier one, which needs the rows unchanged.
+bool StoredRows::has_lasting_layout() const {
+    return !is_migrating() && options_.database->undo().is_checkpointed(layout_undo_end_);
+}
+
 Result<StoredRows::Work> StoredRows::due_work(std::uint64_t spare_bytes) {
-    // Until a checkpoint has the new layout, a restart restores the earlier one, which needs the rows unchanged.
-    if (is_migrating() || !options_.database->undo().is_checkpointed(layout_undo_end_)) return Work::none;
+    if (!has_lasting_layout()) return Work::none;
     TRY(prepare());
     if (layout_.has_dropped_values()) return Work::erase_columns;
     return TRY(wide_rows_.is_due(*options_.database, name_, 3 * bytes_, spare_bytes)) ? Work::compact : Work::none;

@@ -91,6 +91,7 @@ class StoredRows {
     Status migrate_slice();  // into the open transaction; it takes about a millisecond
     std::uint64_t migrated_rows() const { return migrated_rows_; }
 
+    bool has_lasting_layout() const;  // no start would restore an earlier one
     enum class Work : std::uint8_t { none, erase_columns, compact };
     // Returns what is to be done between entries, if this much of the disk may be used. Format 7.
     Result<Work> due_work(std::uint64_t spare_bytes);

@@ -7,7 +7,7 @@
 
 #include "base/result.h"
 #include "base/wire.h"
-#include "planner/table_key.h"
+#include "definitions/table_key.h"
 #include "record/columns.h"
 #include "record/stream.h"
 

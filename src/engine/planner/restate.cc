@@ -16,6 +16,7 @@
 #include "planner/widening.h"
 #include "sql/alter_columns.h"
 #include "sql/flow_reads.h"
+#include "sql/origin.h"
 #include "sql/refresh.h"
 #include "sql/row_plan.h"
 #include "sql/statement.h"
@@ -247,7 +248,52 @@ void restate_stored_sql(const Definitions& present, const sql::Renaming& renamin
     }
 }
 
+Result<std::vector<std::string>> translated_readers(const Definitions& present, const record::Stream& stream,
+                                                    const std::string& column, bool only_dividing) {
+    const auto counts = [=](std::string_view text) { return !only_dividing || sql::has_operator(text, "/"); };
+    const sql::FindStream find = [&present](std::string_view name) { return present.source(name); };
+    const auto is_it = [&](const sql::ColumnRead& read) { return read.table == stream.name && read.column == column; };
+    std::vector<std::string> readers;
+    for (const auto& named : present.views) {
+        const ViewDefinition& flow = *named.value;
+        if (std::ranges::count(flow.sources, stream.id) == 0 || !counts(flow.statement)) continue;
+        const std::string origin = flow.kind == FlowKind::view ? TRY(sql::stored_view(flow.statement)).origin
+                                                               : TRY(stored_stream(flow.name, flow.statement)).origin;
+        if (!origin.empty() && std::ranges::any_of(TRY(reads_of(flow, find)), is_it)) readers.push_back(flow.name);
+    }
+    sql::Renaming read = renaming_in_queries(stream, stream.schema);
+    read.columns.push_back({column, column});
+    const auto relies_on_it = [&](const StoredText& one) {
+        const std::string& text = one.bound.sql;
+        return !sql::origin_in_comment(text).empty() && counts(text) && reads_renamed_column(present, text, read);
+    };
+    for (const StoredSql& object : StoredSql::all(*present.objects, stream.name))
+        if (std::ranges::any_of(object.texts, relies_on_it)) readers.push_back(object.name);
+    return readers;
+}
+
 }  // namespace
+
+Status check_translated_readers(const Definitions& present, const record::Stream& from, const record::Schema& to) {
+    for (const record::Column& old : from.schema.columns) {
+        // A mirror replaces a column by one of the same name.
+        const int numbered = to.numbered(old.number), c = numbered >= 0 ? numbered : to.column(old.name);
+        if (c < 0) continue;
+        const record::Column& now = to.columns[static_cast<std::size_t>(c)];
+        const bool gets_fractions =
+            old.written_type() == record::ColumnType::integer && now.written_type() == record::ColumnType::real;
+        if (!gets_fractions && old.is_local == now.is_local) continue;
+        const std::vector<std::string> readers = TRY(translated_readers(present, from, old.name, gets_fractions));
+        if (readers.empty()) continue;
+        const char* const as = gets_fractions ? "an integer in a division"
+                               : old.is_local ? "a time without a zone"
+                                              : "a time with a zone";
+        return make_error(Errc::conflict, join_with(readers, ", "),
+                          " came from the PostgreSQL port, and would go on treating ", old.name, " as ", as,
+                          ". Drop what is in the way, and create it again afterwards");
+    }
+    return {};
+}
 
 sql::FindShape query_shapes(const Definitions& present, sql::TableShape& shape) {
     return [&present, &shape](std::string_view name) -> const sql::TableShape* {

@@ -28,4 +28,8 @@ sql::Renaming renaming_in_queries(const record::Stream& from, const record::Sche
 // Whether a query names one of the renamed columns, or has a star that stands for one.
 bool reads_renamed_column(const Definitions& present, const std::string& query, const sql::Renaming& renaming);
 
+// SQL from the PostgreSQL port was translated for the types that its columns had. It would go on dropping the fraction
+// of a division, and reading a time with or without a zone as before. Errors: conflict, which names that SQL.
+Status check_translated_readers(const Definitions& present, const record::Stream& from, const record::Schema& to);
+
 }  // namespace weir::apply

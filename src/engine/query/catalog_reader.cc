@@ -5,9 +5,11 @@
 #include "binder/reads.h"
 #include "binder/search.h"
 #include "binder/tokens.h"
+#include "definitions/indexes.h"
 #include "definitions/registry.h"
 #include "definitions/row_version.h"
 #include "definitions/tables.h"
+#include "log/hidden_records.h"
 #include "query/compactor.h"
 #include "query/cut_watch.h"
 #include "query/explain.h"
@@ -18,6 +20,7 @@
 #include "query/stream_table.h"
 #include "query/view_db.h"
 #include "sql/bound_sql.h"
+#include "sql/flow_buckets.h"
 #include "sql/flow_searches.h"
 #include "sql/joined_row.h"
 #include "sql/row_plan.h"
@@ -236,6 +239,22 @@ Result<CatalogReader::Table> CatalogReader::table_of(Object object) {
             for (const int column : table.stream->primary_key)
                 table.shape.key.push_back(table.stream->schema.columns[static_cast<std::size_t>(column)].name);
         }
+        if (table.stream->is_derived) {
+            ViewShape& known = view_shapes_[object.id];
+            if (known.stream != table.stream) {
+                known = {table.stream, {}, {}};
+                sql::TableShape read;
+                const auto find_source = [&](std::string_view name) -> const sql::TableShape* {
+                    const auto source = object_where("name = ?1 COLLATE NOCASE", Value::of(name));
+                    if (!source || !source.value()) return nullptr;
+                    auto found = table_of(*source.value());
+                    return found ? &(read = std::move(found.value().shape)) : nullptr;
+                };
+                if (const auto create = sql::parse_as<sql::CreateStream>(object.statement))
+                    known.shape.buckets = sql::flow_buckets(create.value(), table.shape, find_source);
+            }
+            table.shape.buckets = known.shape.buckets;
+        }
     } else {
         table.kind = Kind::view;
         const auto source = TRY(object_where("id = ?1", id_value(object.stream)));
@@ -263,6 +282,16 @@ Result<CatalogReader::Table> CatalogReader::table_of(Object object) {
         table.shape = known.shape;
         table.shape.name = object.name;
     }
+    constexpr const char* indexed = "SELECT first_column FROM main._indexes WHERE view = ?1 AND state = ?2";
+    for (const OwnedRow& row :
+         table.kind == Kind::view
+             ? TRY(select_rows(reader_, indexed,
+                               {id_value(object.id), Value::of(std::string_view(apply::index_ready))}))
+             : OwnedRows()) {
+        // After DROP COLUMN, these rows follow a moment later.
+        if (std::cmp_less(row[0].integer, table.shape.columns.size()))
+            table.shape.indexed.push_back(table.shape.columns[static_cast<std::size_t>(row[0].integer)].first);
+    }
     table.object = std::move(object);
     return table;
 }
@@ -287,18 +316,17 @@ Result<sql::FindStream> CatalogReader::sources_of(const sql::CreateView& view) {
     });
 }
 
-// Recurses as sources_of() does. A view that cannot be read gives its columns no buckets.
+// Recurses as sources_of() does. What cannot be read gives the columns of its readers no buckets.
 std::vector<sql::TimeBucket> CatalogReader::buckets_of_view(const sql::CreateView& view, const record::Stream& stream) {
     sql::TableShape shape;
-    return sql::view_buckets(
-        view, stream.schema.has_event_days(), [&](std::string_view name) -> const sql::TableShape* {
-            const auto object = object_where("name = ?1 COLLATE NOCASE", Value::of(name));
-            if (!object || !object.value() || !object.value()->is_view || sql::same_word(name, view.name))
-                return nullptr;
-            auto table = table_of(*object.value());
-            if (table) shape = std::move(table.value().shape);
-            return table ? &shape : nullptr;
-        });
+    return sql::flow_buckets(view, stream.schema.has_event_days(),
+                             [&](std::string_view name) -> const sql::TableShape* {
+                                 const auto object = object_where("name = ?1 COLLATE NOCASE", Value::of(name));
+                                 if (!object || !object.value()) return nullptr;
+                                 auto table = table_of(*object.value());
+                                 if (table) shape = std::move(table.value().shape);
+                                 return table ? &shape : nullptr;
+                             });
 }
 
 Result<sql::TableShape> CatalogReader::shape_of_view(const sql::CreateView& view, const record::Stream& stream) {
@@ -504,8 +532,12 @@ Result<StreamTableParts> CatalogReader::parts_of(const Table& table) {
     parts.cut_watch = watch;
     parts.customers = TRY(customer_filter(table));
     std::map<PartitionNo, Gaps> gaps = TRY(read_gaps(reader_, table.object.id));
-    for (const auto& [partition, bound] : TRY(read_bounds(reader_, table.object.id, "partition >= 0")))
-        parts.partitions.push_back({partition, bound, gaps[partition].below, gaps[partition].count});
+    std::map<PartitionNo, log::ReadBound> bounds = TRY(read_bounds(reader_, table.object.id, "partition >= 0"));
+    if (table.stream->is_table()) TRY(hide_erased_changes(reader_, table.object.id, bounds));
+    for (const auto& [partition, bound] : bounds) {
+        const std::int64_t gaps_below = std::max(gaps[partition].below, bound.hidden ? bound.hidden->below : 0);
+        parts.partitions.push_back({partition, bound, gaps_below, gaps[partition].count});
+    }
     parts.journal = TRY(read_journal_state(reader_, table.object.id));
     parts.fingerprint_key = fingerprint_key_;
     const OwnedValue known_ids =

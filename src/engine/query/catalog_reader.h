@@ -125,6 +125,10 @@ class CatalogReader {
     // Returns a doubt for each of these TEXT columns whose first rows have only numbers. Call it after add_tables().
     // It runs statements, so it replaces the reader's warnings.
     Warnings numbers_in_text(const std::vector<sql::Member>& columns, const store::ReadLimits& limits);
+    // The same for the doubts of binder/samples.h. `of_values` are the warnings of the query's run.
+    Warnings sample_doubts(const sql::RewrittenQuery& query, const Warnings& of_values,
+                           const store::ReadLimits& limits);
+    Warnings key_doubts(const sql::RewrittenQuery& query, const store::ReadLimits& limits);
 
     // A query over streams of more bytes than these leaves the page cache as it was (os::File::read_aside).
     void set_cached_bytes_max(std::uint64_t bytes) { cached_bytes_max_ = bytes; }

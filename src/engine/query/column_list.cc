@@ -5,6 +5,7 @@
 #include "binder/rewrite.h"
 #include "binder/staging_columns.h"
 #include "binder/tokens.h"
+#include "binder/zones.h"
 #include "definitions/stored_stream.h"
 #include "query/catalog_reader.h"
 #include "query/explain.h"
@@ -107,13 +108,17 @@ class PlainShapes {
         }
         const std::string text = concat("WITH \"plain view\"", row[names_column].text, " AS (", row[sql_column].text,
                                         "\n) SELECT ", names, " FROM \"plain view\"");
-        bool knows_all = true;
-        ++depth_;
-        const auto bound = sql::exact_column_types(text, [&](std::string_view read) {
+        bool knows_all = true, reads_buckets = false;
+        const sql::FindShape find_read = [&](std::string_view read) {
             const sql::TableShape* found = find(read);
             knows_all = knows_all && found != nullptr;
+            reads_buckets = reads_buckets || (found != nullptr && !found->buckets.empty());
             return found;
-        });
+        };
+        ++depth_;
+        const auto bound = sql::exact_column_types(text, find_read);
+        if (reads_buckets && sql::origin_in_comment(row[sql_column].text).empty())
+            if (const auto query = sql::rewrite_query(text, find_read)) shape.buckets = query.value().buckets;
         --depth_;
         for (std::size_t i = 0; bound && knows_all && i < shape.columns.size(); ++i)
             if (i < bound.value().size() && !bound.value()[i].empty()) shape.columns[i].second = bound.value()[i];
@@ -152,7 +157,8 @@ Result<OwnedRows> CatalogReader::column_rows() {
                             sql::history_of(view, table.shape.columns[i].first).since_ms,
                             table.object.is_view ? std::nullopt : place_in_key(*table.stream, i), view.query.sql,
                             table.object.is_view ? "" : table.stream->schema.columns[i].default_sql,
-                            table.object.is_view || !origin.columns.empty()
+                            sql::is_wall_clock_column(table.shape, i) ? sql::OriginType::timestamp
+                            : table.object.is_view || !origin.columns.empty()
                                 ? origin.type_of(table.shape.columns[i].first)
                                 : declared_origin_type(table.stream->schema.columns[i])});
     }
@@ -160,9 +166,14 @@ Result<OwnedRows> CatalogReader::column_rows() {
     PlainShapes shapes(views, [this](std::string_view name) { return find(name); });
     for (const OwnedRow& view : views) {
         const sql::Origin origin = sql::Origin::of(sql::origin_in_comment(view[1].text));
-        for (const auto& [name, type] : shapes.find(view[0].text)->columns)
+        const sql::TableShape& shape = *shapes.find(view[0].text);
+        for (std::size_t i = 0; i < shape.columns.size(); ++i) {
+            const auto& [name, type] = shape.columns[i];
             add_column_row(rows, view[0].text, "view", name, type,
-                           {.definition = view[1].text, .origin_type = origin.type_of(name)});
+                           {.definition = view[1].text,
+                            .origin_type = sql::is_wall_clock_column(shape, i) ? sql::OriginType::timestamp
+                                                                               : origin.type_of(name)});
+        }
     }
     return rows;
 }

@@ -2,6 +2,7 @@
 #include "base/crc32c.h"
 #include "base/text.h"
 #include "binder/names.h"
+#include "binder/samples.h"
 #include "binder/tokens.h"
 #include "query/catalog_reader.h"
 #include "query/view_db.h"
@@ -35,6 +36,16 @@ class NumbersInText final : public store::RowSink {
   private:
     bool has_words_ = false, has_marks_ = false;
     std::set<std::size_t> lengths_;
+};
+
+class SampleSink final : public store::RowSink {
+  public:
+    explicit SampleSink(sql::ValueSample& sample) : sample_(sample) {}
+    bool columns(const std::vector<store::ResultColumn>& /*columns*/) override { return true; }
+    bool row(const std::vector<store::Value>& values) override { return sample_.add(values[0]); }
+
+  private:
+    sql::ValueSample& sample_;
 };
 
 // Returns the SELECTs of an incremental flow, with their aliases. A refreshed view gets its doubts from its runs.
@@ -116,6 +127,23 @@ Warnings CatalogReader::numbers_in_text(const std::vector<sql::Member>& columns,
                                          name, " AS REAL), or CAST(", name, " AS TEXT) to keep this order"));
     }
     return warnings;
+}
+
+Warnings CatalogReader::sample_doubts(const sql::RewrittenQuery& query, const Warnings& of_values,
+                                      const store::ReadLimits& limits) {
+    const bool has_missed = std::ranges::count(of_values, WarningCode::unreadable_value, &Warning::code) > 0;
+    return sql::sample_doubts(query.sampled, has_missed ? sql::Arithmetic::missed_some : sql::Arithmetic::read_all,
+                              [&](const std::string& text, sql::ValueSample& sample) {
+                                  SampleSink sink(sample);
+                                  (void)reader_.run(text, {}, limits, sink);
+                              });
+}
+
+Warnings CatalogReader::key_doubts(const sql::RewrittenQuery& query, const store::ReadLimits& limits) {
+    return sql::key_doubts(query.sampled, [&](const std::string& text, sql::ValueSample& sample) {
+        SampleSink sink(sample);
+        (void)reader_.run(text, {}, limits, sink);
+    });
 }
 
 Status CatalogReader::forget_outdated_doubts() {

@@ -1,5 +1,6 @@
 #include "query/log_snapshot.h"
 
+#include "log/hidden_records.h"
 #include "query/view_db.h"
 
 #include <algorithm>
@@ -28,6 +29,10 @@ Result<LogSnapshot> read_log_snapshot(store::Reader& reader, ObjectId stream) {
     snapshot.bounds = TRY(read_bounds(reader, stream, "partition >= 0"));
     snapshot.journal = TRY(read_journal_state(reader, stream));
     snapshot.gaps = TRY(read_gaps(reader, stream));
+    TRY(hide_erased_changes(reader, stream, snapshot.bounds));
+    for (const auto& [partition, bound] : snapshot.bounds)
+        if (bound.hidden)
+            snapshot.gaps[partition].below = std::max(snapshot.gaps[partition].below, bound.hidden->below);
     return snapshot;
 }
 

@@ -42,6 +42,12 @@ Result<std::vector<StoredPartition>> read_partitions(store::Reader& reader, cons
                            row[5].integer});
         },
         {id_value(stream)}));
+    std::map<PartitionNo, log::ReadBound> bounds;
+    for (const StoredPartition& partition : all)
+        bounds.emplace(static_cast<PartitionNo>(bounds.size()), partition.bound);
+    TRY(hide_erased_changes(reader, stream, bounds));
+    for (const auto& [partition, bound] : bounds)
+        all[static_cast<std::size_t>(partition)].bound = bound;
     return all;
 }
 

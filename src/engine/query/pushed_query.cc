@@ -1,6 +1,7 @@
 // Adds the tables that a statement from sql::push_down() reads: scans in the place of streams, and the rows of the
 // subqueries that run on their own.
 #include "base/ascii.h"
+#include "definitions/tables.h"
 #include "query/catalog_reader.h"
 #include "query/explain.h"
 #include "query/pushed_table.h"
@@ -98,6 +99,18 @@ std::vector<std::string> key_sources_of(const sql::Pushdown& plan, std::size_t s
     return names;
 }
 
+// Returns the first column of each index of a table or view.
+Result<std::vector<int>> first_indexed_columns(store::Reader& reader, ObjectId view) {
+    constexpr const char* select =
+        "SELECT CAST(substr(c.name, 2) AS INTEGER) FROM pragma_index_list(?1) i, pragma_index_info(i.name) c "
+        "WHERE c.seqno = 0 AND c.name GLOB 'c*'";
+    const std::string table = apply::view_table(view);
+    std::vector<int> columns;
+    for (const OwnedRow& row : TRY(select_rows(reader, select, {store::Value::of(table)})))
+        columns.push_back(static_cast<int>(row[0].integer));
+    return columns;
+}
+
 }  // namespace
 
 std::optional<PushOptions> options_after(const sql::Pushdown& failed) {
@@ -127,9 +140,14 @@ Result<std::optional<sql::Pushdown>> CatalogReader::push_down(const sql::Rewritt
         const std::int64_t count = rows->second->estimated_rows();
         return {{count, rows->second->key(), count < scan_options_.rows_min}};
     };
-    const auto is_large = [&](const std::string& name) {
-        const auto found = stream(name);
-        return found && !found->is_small;
+    const auto is_large = [this](const std::string& name) {
+        return stored_rows(name).value_or(-1) >= scan_options_.rows_min;
+    };
+    const auto table = [&](const std::string& name) -> std::optional<sql::PushdownCatalog::Stream> {
+        if (!is_view(name) || !is_large(name)) return std::nullopt;
+        const Result<std::vector<int>> indexed = first_indexed_columns(reader_, table_named(name)->object.id);
+        if (!indexed) return std::nullopt;
+        return {{.rows = stored_rows(name).value_or(0), .key = indexed.value(), .is_table = true}};
     };
     if (std::ranges::none_of(query.tables, is_large)) {
         if (lower_ascii(query.sql).find("join") == std::string::npos) return std::optional<sql::Pushdown>();
@@ -138,7 +156,7 @@ Result<std::optional<sql::Pushdown>> CatalogReader::push_down(const sql::Rewritt
     auto plan =
         sql::push_down(query.sql, {[this](std::string_view name) { return find(name); }, stream, is_stable_scalar,
                                    [this](const std::string& name) { return stored_rows(name); },
-                                   options.allows_lookups, options.allows_merging, options.notes});
+                                   options.allows_lookups, options.allows_merging, options.notes, table});
     // The authoriser sees the user's statement, and not the parts that scans evaluate.
     if (!plan || !compile_query(reader_, query.sql, parameters)) return std::optional<sql::Pushdown>();
     if (TRY(add_pushed_tables(*plan, query, parameters))) return plan;
@@ -166,12 +184,19 @@ Result<bool> CatalogReader::add_pushed_tables(const sql::Pushdown& plan, const s
     context.lookup_bytes_max =
         std::min<std::size_t>(scan_options_.group_bytes_max / 2 / std::max<std::size_t>(looking_up, 1), INT32_MAX);
     context.group_bytes_max = scan_options_.group_bytes_max / std::max<std::size_t>(grouping, 1);
+    context.make_evaluator = [this](const sql::PushedScan& scan,
+                                    const PushedContext& given) -> Result<std::shared_ptr<TermEvaluator>> {
+        StreamTableParts parts;
+        parts.fingerprint_key = fingerprint_key_;
+        if (!scan.reads_table) parts = TRY(parts_of_stream(scan.stream));
+        if (!scan.reads_table && parts.is_mostly_gaps() && scan.join_keys.empty())
+            return Error{Errc::unsupported, "most offsets of the stream are gaps"};
+        const std::int64_t table_rows = scan.reads_table ? stored_rows(scan.stream).value_or(0) : 0;
+        return TermEvaluator::make(std::move(parts), scan, given, table_rows);
+    };
     for (const sql::PushedScan& scan : plan.scans) {
-        StreamTableParts parts = TRY(parts_of_stream(scan.stream));
-        if (parts.is_mostly_gaps() && scan.join_keys.empty()) return false;
-        const auto evaluator = TermEvaluator::make(std::move(parts), scan, context);
-        for (const sql::PushedScan* each = &scan; each != nullptr;
-             each = each->source.empty() ? nullptr : each->source.data())
+        const auto evaluator = context.make_evaluator(scan, context);
+        for (const sql::PushedScan* each : scan.with_those_below())
             pushed_names_.insert(pushed_names_.end(), {each->name, each->name + " inputs"});
         // A stream may have a column with one of the names that were made up.
         if (!evaluator || !add_source(scan.name, scan.stream,

@@ -200,7 +200,8 @@ class PushedTable final : public store::TableSource {
         if (is_look_up(constraints)) return evaluator_->log_table().open_scan(used, constraints);
         std::vector<Filter> filters = TRY(filters_of(constraints));
         TRY(evaluator_->read_lookups());
-        if (std::vector<ScanPass> passes = TRY(source_passes({evaluator_, filters, terms_of(used)})); !passes.empty()) {
+        if (evaluator_->source() && !evaluator_->reads_elements()) {
+            std::vector<ScanPass> passes = TRY(source_passes({evaluator_, filters, terms_of(used)}));
             TRY(add_top_filter(passes[0].evaluator, passes[0].filters));
             filters.push_back(TRY(compute_source(std::move(passes))));
         }
@@ -221,36 +222,25 @@ class PushedTable final : public store::TableSource {
         const auto sources = source_passes(own);
         if (!sources) return {};
         const ScanPass& first = sources.value().empty() ? own : sources.value()[0];
-        const auto reader = first.evaluator->reader(first.filters, first.terms);
-        std::string words = describe_log(*reader, first);
-        if (reader->needed().empty() && sources.value().empty()) return words;
-        std::size_t files = 0, events = 0, indexed = 0;
-        for (const Stretch& stretch : reader->stretches()) {
-            files += stretch.file ? 1 : 0;
-            events += stretch.file ? stretch.rows() : 0;
-            if (!stretch.file || !reader->can_use_word_index()) continue;
-            const auto file = reader->open_file(stretch.partition, *stretch.file);
-            indexed += file && file.value().has_word_index() ? stretch.rows() : 0;
-        }
-        if (files > 0)
-            append_all(words, "; ", events, " of the events are in ", files, " column file", files == 1 ? "" : "s");
-        if (reader->can_use_word_index()) append_all(words, "; the word index covers ", indexed, " events");
-        if (reader->searches_text()) words += "; skips events without the searched text";
+        std::string words = describe_reads(first);
+        if (scan_.reads_stream() && evaluator_->inputs_of(own.filters, own.terms).empty()) return words;
         for (const ScanPass& source : sources.value()) {
             const sql::PushedScan& scan = source.evaluator->scan();
-            if (!scan.conditions.empty() || (&source == &first && !source.filters.empty()))
+            if (!scan.conditions.empty() || !scan.where.empty() || (&source == &first && !source.filters.empty()))
                 words += "; filters them as it reads";
             words += describe_top(scan);
             if (!scan.windows.empty()) words += "; computes window functions";
+            if (scan.array != sql::PushedScan::none) words += "; unnests their arrays";
         }
-        if (!scan_.conditions.empty()) words += "; filters them as it reads";
+        if (!scan_.conditions.empty() || !scan_.where.empty()) words += "; filters them as it reads";
         for (const std::string& source : key_sources_)
             append_all(words, &source == key_sources_.data() ? "; may skip the rows without a partner in " : ", ",
                        source);
         for (const sql::PushedScan::Lookup& lookup : scan_.lookups) {
-            append_all(words,
-                       &lookup == scan_.lookups.data() ? "; if their keys are unique, looks up the rows of " : ", ",
-                       lookup.name);
+            const std::string_view lead = lookup.kind == sql::PushedScan::Lookup::Kind::join
+                                              ? "; if their keys are unique, looks up the rows of "
+                                              : "; looks up the results of ";
+            append_all(words, &lookup == scan_.lookups.data() ? lead : ", ", lookup.name);
             // Its scans describe themselves when they are opened.
             if (const auto rows = evaluator_->context().open_rows(lookup.sql)) (void)rows.value()->next();
         }
@@ -298,6 +288,38 @@ class PushedTable final : public store::TableSource {
         for (Filter& joined : TRY(evaluator_->joined_filters()))
             filters.push_back(std::move(joined));
         return filters;
+    }
+
+    static std::string describe_table(const TermEvaluator& table, const std::vector<std::size_t>& needed) {
+        return concat("reads ", counted(std::ssize(needed), "column"), " of at most ",
+                      counted(table.log_table().estimated_rows(), "row"), " in blocks");
+    }
+
+    // Recurses once for each UNION within another.
+    static std::string describe_reads(const ScanPass& pass) {
+        std::string words;
+        for (std::size_t i = 0; i < pass.evaluator->branches().size(); ++i)
+            if (const auto branch = pass.evaluator->branch_pass(i, pass.filters, pass.terms))
+                append_all(words, i == 0 ? "" : concat("; then ", branch.value().evaluator->scan().stream, ": "),
+                           describe_reads(branch.value()));
+        if (!pass.evaluator->branches().empty()) return words;
+        const auto reader = pass.evaluator->reader(pass.filters, pass.terms);
+        if (pass.evaluator->scan().reads_table) return describe_table(*pass.evaluator, reader->needed());
+        words = describe_log(*reader, pass);
+        if (reader->needed().empty()) return words;
+        std::size_t files = 0, events = 0, indexed = 0;
+        for (const Stretch& stretch : reader->stretches()) {
+            files += stretch.file ? 1 : 0;
+            events += stretch.file ? stretch.rows() : 0;
+            if (!stretch.file || !reader->can_use_word_index()) continue;
+            const auto file = reader->open_file(stretch.partition, *stretch.file);
+            indexed += file && file.value().has_word_index() ? stretch.rows() : 0;
+        }
+        if (files > 0)
+            append_all(words, "; ", events, " of the events are in ", files, " column file", files == 1 ? "" : "s");
+        if (reader->can_use_word_index()) append_all(words, "; the word index covers ", indexed, " events");
+        if (reader->searches_text()) words += "; skips events without the searched text";
+        return words;
     }
 
     // What would be read if there were no column files.

@@ -17,6 +17,8 @@
 
 namespace weir::query {
 
+class TermEvaluator;
+
 // What the pointers and the parameters refer to outlives the table's scans.
 struct PushedContext {
     store::Reader* reader = nullptr;
@@ -29,6 +31,9 @@ struct PushedContext {
     std::size_t block_bytes_max = 0;
     store::SpillSpace* spill = nullptr;
     std::function<Result<std::unique_ptr<store::Reader>>()> open_thread_reader = {};
+    // For a scan of the plan, and for each of its branches.
+    std::function<Result<std::shared_ptr<TermEvaluator>>(const sql::PushedScan&, const PushedContext&)> make_evaluator =
+        {};
 
     // Runs a text of the sql::Pushdown with its parameters.
     Result<std::unique_ptr<store::Scan>> open_rows(const std::string& sql) const;
@@ -38,8 +43,6 @@ struct PushedContext {
     // Calls `task` with each number below `tasks`, on all threads. Returns the first error by number.
     Status in_parallel(std::size_t tasks, const std::function<Status(std::size_t)>& task) const;
 };
-
-class TermEvaluator;
 
 // Its scans fail with Errc::unsupported where only the original statement can give the answer. `key_sources` are the
 // tables whose keys may reduce it, for EXPLAIN.

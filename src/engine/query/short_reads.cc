@@ -102,6 +102,7 @@ class ViewPages final : public ShortReads {
         scoped.scope = request.scope;
         TRY(catalog_->begin(scoped));
         if (!catalog_->is_view(page.table)) return no_page();
+        if (!page.has_limit && !TRY(is_look_up(page))) return no_page();
         if (!can_be_parameters(page, *catalog_->find(page.table))) return no_page();
         if (page.literals.empty() && !bind_as_they_are(page, request.parameters, *catalog_->find(page.table)))
             return no_page();
@@ -116,11 +117,31 @@ class ViewPages final : public ShortReads {
         BoundedSink rows(sink, query);
         const store::ReadLimits limits{.rows_max = request.rows_max, .steps_max = steps_max, .will_come_again = true};
         const bool is_served = !request.bindings.empty();
-        if (!query.warnings.empty() || (!is_served && !catalog_->numbers_in_text(query.ordered_texts, limits).empty()))
+        if (!query.warnings.empty() || !catalog_->sample_doubts(query, {}, limits).empty() ||
+            (!is_served && !catalog_->numbers_in_text(query.ordered_texts, limits).empty()))
             return no_page();
         const bool is_cut = TRY(reader_->run(customers ? filtered : query.sql, parameters, limits, rows));
         if (!rows.is_whole) return Error{Errc::too_large, "the page has too many bytes"};
+        // Only a worker says why such a table is empty.
+        if (rows.rows == 0 && catalog_->stream_named(page.table)->is_from_topic) return no_page();
         return QuerySummary{catalog_->applied(), is_cut, rows.rows};
+    }
+
+    Result<bool> is_look_up(const PageStatement& page) {
+        const sql::TableShape& shape = *catalog_->find(page.table);
+        const auto is_fixed = [&page](const std::string& name) { return sql::find_named(page.fixed, name) != nullptr; };
+        if (!shape.key.empty() && std::ranges::all_of(shape.key, is_fixed)) return true;
+        constexpr const char* first_columns =
+            "SELECT CAST(substr(c.name, 2) AS INTEGER) FROM pragma_index_list(?1) AS i, pragma_index_info(i.name) AS c "
+            "WHERE c.seqno = 0 AND c.name GLOB 'c[0-9]*'";
+        const OwnedValue id =
+            TRY(select_value(*reader_, "SELECT id FROM main._objects WHERE name = ?1", {store::Value::of(shape.name)}));
+        const std::string table = apply::view_table(id_of(id.integer));
+        return std::ranges::any_of(TRY(select_rows(*reader_, first_columns, {store::Value::of(table)})),
+                                   [&](const OwnedRow& row) {
+                                       const auto place = static_cast<std::size_t>(row[0].integer);
+                                       return place < shape.columns.size() && is_fixed(shape.columns[place].first);
+                                   });
     }
 
     // A page's literals become parameters. A worker looks at literals while it rewrites the text: it refuses a text
@@ -144,15 +165,24 @@ class ViewPages final : public ShortReads {
     // A worker also reads a parameter as the literal that spells it. That changes nothing for these types.
     static bool bind_as_they_are(const PageStatement& page, const std::vector<OwnedValue>& parameters,
                                  const sql::TableShape& shape) {
-        // A worker decides which texts equal a number. Only an integer and a TEXT need no conversion.
-        const bool has_real = std::ranges::count(parameters, store::ValueType::real, &OwnedValue::type) > 0;
+        // A worker decides which texts equal a number, or refuses the comparison.
+        const std::vector<sql::Token> written = sql::parameters_in(page.text);
+        for (std::size_t i = 0; i < std::min(written.size(), page.compared.size()); ++i) {
+            const auto* column = sql::find_named(shape.columns, page.compared[i], &TableColumns::value_type::first);
+            if (column == nullptr || sql::find_named(page.fixed, column->first) == nullptr ||
+                (column->second != "TEXT" && column->second != sql::some_text))
+                continue;
+            const std::size_t number =
+                written[i].text == "?" ? i + 1 : leading_number<std::size_t>(written[i].text.substr(1));
+            if (number == 0 || number > parameters.size() || parameters[number - 1].type != store::ValueType::text)
+                return false;
+        }
         for (const auto& [name, type] : shape.columns) {
             const bool is_json =
                 type == "JSON" || type == "ANY" || type == sql::some_json || type == sql::some_document;
             const bool is_calendar =
                 type == "DATE" || type == sql::some_date || type == "TIME" || sql::shown_type(type) == "INTERVAL";
-            const bool converts = is_json || is_calendar || (has_real && (type == "TEXT" || type == sql::some_text));
-            if (converts && !parameters.empty() && sql::find_named(page.compared, name)) return false;
+            if ((is_json || is_calendar) && !parameters.empty() && sql::find_named(page.compared, name)) return false;
             for (const auto& [column, place] : page.bounds) {
                 const bool is_text = place < parameters.size() && parameters[place].type == store::ValueType::text;
                 if (!is_text && (type == "TEXT" || type == sql::some_text) && sql::same_word(column, name))
@@ -267,7 +297,11 @@ std::optional<PageStatement> parse_page_statement(std::string_view sql) {
     if (page.table.empty()) return std::nullopt;  // FROM ""
     if (words.word("WHERE")) {
         do {
-            if (!words.name() || !words.comparison() || !words.value()) return std::nullopt;
+            if (!words.name()) return std::nullopt;
+            std::string column = sql::token_value(words.last());
+            if (!words.comparison()) return std::nullopt;
+            if (words.last().is("=")) page.fixed.push_back(std::move(column));
+            if (!words.value()) return std::nullopt;
         } while (words.word("AND"));
     }
     if (words.word("ORDER")) {
@@ -277,8 +311,8 @@ std::optional<PageStatement> parse_page_statement(std::string_view sql) {
             if (!words.word("DESC")) (void)words.word("ASC");
         } while (words.op(","));
     }
-    // Without a LIMIT it may be the whole view.
-    if (!words.word("LIMIT") || !words.value()) return std::nullopt;
+    page.has_limit = words.word("LIMIT");
+    if (page.has_limit ? !words.value() : page.fixed.empty()) return std::nullopt;
     (void)words.op(";");
     if (!words.end()) return std::nullopt;
     take_literals(sql, tokens.value(), page);

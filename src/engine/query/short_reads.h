@@ -4,6 +4,8 @@
 //
 //   SELECT columns FROM view [WHERE column op value AND ...] [ORDER BY columns] LIMIT n
 //
+// A table counts as a view. The LIMIT may be missing if `=` fixes the whole key, or the first column of an index.
+//
 // It goes through the same names, rewriting and SQLite as in a worker, and calls no function. What takes more steps
 // than `steps_max` or has more than `bytes_max` is given up, and belongs to a worker like every other statement.
 //
@@ -35,6 +37,8 @@ struct PageStatement {
         compared;  // the column that each, or else each parameter, is compared with; empty of the LIMIT
     // Each column that < or > compares with a parameter, and the index of that parameter, or SIZE_MAX if it is unknown.
     std::vector<std::pair<std::string, std::size_t>> bounds;
+    std::vector<std::string> fixed;  // the columns that `=` compares
+    bool has_limit = false;
 };
 std::optional<PageStatement> parse_page_statement(std::string_view sql);
 

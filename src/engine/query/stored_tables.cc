@@ -2,6 +2,7 @@
 
 #include "binder/tokens.h"
 #include "definitions/catalog_kind.h"
+#include "definitions/indexes.h"
 #include "definitions/stored_sql.h"
 #include "definitions/stored_stream.h"
 #include "definitions/tables.h"
@@ -195,6 +196,16 @@ std::vector<StoredTable> make_stored_tables() {
          "LEFT JOIN main._objects s ON s.id = coalesce(i.source, nullif(o.stream, o.id), c.input) "
          "UNION ALL SELECT DISTINCT json_extract(r.value, '$.name'), b.name, b.kind FROM (" +
              apply::select_stored_sql() + ") b, json_each(b.binding, '$.tables') r",
+         nullptr, 1},
+        {"sys.indexes", RowsFrom::every_shard, Access::by_object,
+         typed_columns("name TEXT, relation TEXT, columns JSON, is_unique BOOLEAN, state TEXT, statement TEXT, "
+                       "created_at TIMESTAMP, oid INTEGER"),
+         concat("SELECT c.name AS name, m1 AS relation, m2 AS columns, m5 = '1' AS is_unique, coalesce(state, '",
+                apply::index_building,
+                "') AS state, m7 AS statement, created_at AS created_at, CAST(m6 AS INTEGER) AS oid "
+                "FROM main._catalog_objects c LEFT JOIN main._indexes i ON view = CAST(m0 AS INTEGER) AND i.name = "
+                "c.name WHERE kind = '",
+                apply::index_kind_name, '\''),
          nullptr, 1},
         {"sys.stored_sql", RowsFrom::every_shard, Access::unlimited,
          typed_columns("kind TEXT, name TEXT, part TEXT, sql TEXT, binding JSON"), apply::select_stored_sql()},

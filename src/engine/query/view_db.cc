@@ -1,5 +1,6 @@
 #include "query/view_db.h"
 
+#include "definitions/erased_keys.h"
 #include "query/row_source.h"
 
 #include <algorithm>
@@ -47,6 +48,17 @@ Result<std::map<PartitionNo, log::ReadBound>> read_bounds(store::Reader& reader,
     };
     TRY(reader.query_internal(concat(ends, which), keep, {id_value(stream)}));
     return bounds;
+}
+
+Status hide_erased_changes(store::Reader& reader, ObjectId stream, std::map<PartitionNo, log::ReadBound>& bounds) {
+    constexpr const char* has_keys = "SELECT 1 FROM main._erased_from WHERE stream = ?1 LIMIT 1";
+    if (TRY(select_value(reader, has_keys, {id_value(stream)})).integer == 0) return {};
+    const apply::SelectRows select = [&reader](const std::string& sql, const auto& on_row) {
+        return reader.query_internal(sql, on_row);
+    };
+    for (const auto& [partition, hidden] : TRY(apply::read_hidden_changes(select, stream)))
+        if (const auto bound = bounds.find(partition); bound != bounds.end()) bound->second.hidden = hidden;
+    return {};
 }
 
 }  // namespace weir::query

@@ -54,6 +54,9 @@ Result<log::JournalState> read_journal_state(store::Reader& reader, ObjectId str
 Result<std::map<PartitionNo, log::ReadBound>> read_bounds(store::Reader& reader, ObjectId stream,
                                                           std::string_view which);
 
+// Makes readers of these partitions skip the changes of a table's deleted rows (definitions/erased_keys.h).
+Status hide_erased_changes(store::Reader& reader, ObjectId stream, std::map<PartitionNo, log::ReadBound>& bounds);
+
 // The catalog's objects as of the reader's snapshot.
 apply::FindObject find_by_reader(store::Reader& reader);
 

@@ -26,7 +26,8 @@ struct StoredView {
     int sorted_by = -1;
     std::int64_t rows = 0;
     std::optional<CustomerFilter> customers;
-    std::vector<int> key;  // the columns of its index
+    std::vector<int> key;      // the columns of its index
+    std::vector<int> indexed;  // the first columns of those that CREATE INDEX has made
 };
 
 // Returns the columns of the table's key index, or none if it has no such index.
@@ -60,7 +61,8 @@ class ViewSource final : public store::TableSource {
         : reader_(reader), view_(std::move(view)), key_(key) {}
     const std::vector<store::SourceColumn>& columns() const override { return view_.columns; }
     bool can_prune(int column, store::Comparison) const override {
-        return column == view_.sorted_by || (view_.customers && std::ranges::count(view_.key, column) > 0);
+        return column == view_.sorted_by || (view_.customers && std::ranges::count(view_.key, column) > 0) ||
+               std::ranges::count(view_.indexed, column) > 0;
     }
     int sorted_by() const override { return view_.sorted_by; }
     std::int64_t estimated_rows() const override { return view_.rows; }
@@ -101,6 +103,7 @@ class JoinPlan final : public store::RowSink {
     struct LookUp {
         std::string table;
         std::size_t bound = 0;  // columns of its index that equal something
+        bool is_by_key = true;  // and not by an index of CREATE INDEX
     };
     std::vector<LookUp> look_ups;  // of SQLite's own tables
     int by_values = 0;             // of sources that keep rows for them
@@ -124,6 +127,7 @@ class JoinPlan final : public store::RowSink {
         look_up.table.resize(std::min(look_up.table.find(' '), look_up.table.size()));
         for (std::size_t at = detail.find("=?"); at != detail.npos; at = detail.find("=?", at + 1))
             ++look_up.bound;
+        look_up.is_by_key = detail.find('#') == detail.npos;  // flow/row_indexes.h
         look_ups.push_back(std::move(look_up));
         return true;
     }
@@ -152,7 +156,7 @@ Status CatalogReader::keep_joined_views(const std::string& sql, const std::vecto
     for (std::size_t at = 0; at < plan.look_ups.size();) {
         const JoinPlan::LookUp& look_up = plan.look_ups[at++];
         const auto view = views.find(look_up.table);
-        if (view == views.end()) continue;
+        if (view == views.end() || (!look_up.is_by_key && look_up.bound > 0)) continue;
         const std::vector<int> key = TRY(indexed_columns(reader_, look_up.table));
         if (!key.empty() && look_up.bound >= key.size()) continue;
         kept.push_back(view->second);
@@ -179,6 +183,8 @@ Status CatalogReader::add_view_source(const Table& view) {
     for (const OwnedRow& row : TRY(select_rows(reader_, columns, {Value::of(table)}))) {
         const std::size_t c = stored.columns.size();
         stored.columns.push_back({view.shape.columns[c].first, row[1].text});
+        if (std::ranges::count(view.shape.indexed, view.shape.columns[c].first) > 0)
+            stored.indexed.push_back(static_cast<int>(c));
     }
     stored.customers = TRY(customer_filter(view));
     stored.key = TRY(indexed_columns(reader_, table));

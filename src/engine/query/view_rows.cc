@@ -30,8 +30,8 @@ class ShardViewRows final : public ViewRows {
     }
 
     Result<LogIndex> page(const ViewShape& view, bool begins, std::string_view after, const OnRow& on_row) override {
-        const std::string sql = select_of(view) + (begins ? "" : " WHERE _k > ?1") + " ORDER BY _k";
         return read_rows(view, [&]() -> Status {
+            const std::string sql = select_of(view, begins ? "" : " WHERE _k > ?1") + " ORDER BY _k";
             Row values;
             ShownValues shown(view.columns);
             const auto each = [&](const Row& row) {
@@ -80,11 +80,13 @@ class ShardViewRows final : public ViewRows {
         return view;
     }
 
-    static std::string select_of(const ViewShape& view) {
+    std::string select_of(const ViewShape& view, const std::string& where) const {
         std::string sql = "SELECT _k";
         for (std::size_t i = 0; i < view.columns.size(); ++i)
             sql += concat(", c", i);
-        return sql + " FROM main." + store::quote_name(apply::view_table(view.id));
+        return concat(
+            sql, " FROM main.", store::quote_name(apply::view_table(view.id)), where,
+            are_rows_held_ ? concat(" UNION ALL ", sql, " FROM main.", apply::held_table(view.id), where) : "");
     }
 
     Result<LogIndex> read_rows(const ViewShape& view, const std::function<Status()>& work) {
@@ -98,6 +100,8 @@ class ShardViewRows final : public ViewRows {
             if (now[0][0].integer != view.version &&
                 !std::ranges::equal(view.columns, TRY(shape_in_snapshot(now[0][1].text)).columns, is_same))
                 return make_error(Errc::recovering, "the columns of ", now[0][1].text, " have changed: read it again");
+            constexpr const char* held = "SELECT 1 FROM main._held_rows WHERE view = ?1 AND rows > 0";
+            are_rows_held_ = view.has_held_rows && !TRY(select_rows(*reader_, held, {id_value(view.id)})).empty();
             filter_.reset();
             if (view.scope.has_customers()) {
                 QueryRequest request;
@@ -114,11 +118,11 @@ class ShardViewRows final : public ViewRows {
 
     // False: the caller wants no more.
     Result<bool> rows_of(const ViewShape& view, std::span<const std::string_view> keys, const OnRow& on_row) {
-        std::string sql = select_of(view) + " WHERE _k IN (";
+        std::string where = " WHERE _k IN (";
         Row parameters;
         for (const std::string_view key : keys) {
             parameters.push_back(Value::of_blob(key));
-            append_all(sql, '?', parameters.size(), parameters.size() < keys.size() ? ", " : ")");
+            append_all(where, '?', parameters.size(), parameters.size() < keys.size() ? ", " : ")");
         }
         std::set<std::string_view> missing(keys.begin(), keys.end());
         Row values;
@@ -130,7 +134,7 @@ class ShardViewRows final : public ViewRows {
             goes_on = on_row(row[0].text, is_shown(values) ? &shown.of(values) : nullptr);
             return goes_on;
         };
-        TRY(reader_->query_while(sql, each, parameters));
+        TRY(reader_->query_while(select_of(view, where), each, parameters));
         for (auto key = missing.begin(); goes_on && key != missing.end(); ++key)
             goes_on = on_row(*key, nullptr);
         return goes_on;
@@ -139,6 +143,7 @@ class ShardViewRows final : public ViewRows {
     std::unique_ptr<store::Reader> reader_;
     CatalogReader catalog_;
     std::optional<CustomerFilter> filter_;  // of the present read
+    bool are_rows_held_ = false;            // the same
 };
 
 }  // namespace

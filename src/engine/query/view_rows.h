@@ -28,6 +28,7 @@ struct ViewShape {
     // The reader sets this. If it has customers, the rows of others come without values, and a closed view is
     // `forbidden`.
     sql::StreamScope scope = {};
+    bool has_held_rows = false;  // a sink sets this, and then also gets the rows that KEEP has removed and held for it
 };
 
 // Owner: one thread.

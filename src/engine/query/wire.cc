@@ -91,7 +91,7 @@ void result_columns_fields(auto& wire, auto& columns) {
 }
 
 bool has_buckets(const std::vector<QueryColumn>& columns) {
-    return std::ranges::any_of(columns, [](const QueryColumn& column) { return !column.bucket.size.empty(); });
+    return std::ranges::any_of(columns, [](const QueryColumn& column) { return column.bucket != sql::TimeBucket(); });
 }
 
 void bucket_fields(auto& wire, auto& columns) {

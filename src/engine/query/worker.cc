@@ -630,8 +630,10 @@ class QueryWorker {
         if (by_members && pushed && pushed->misses_join_key) pushed.reset();
         // Before it runs, because without the files it may run out of time.
         for (std::size_t i = 0; pushed && !explain && i < pushed->scans.size(); ++i)
-            if (const record::StreamPtr stream = catalog_->stream_named(pushed->scans[i].stream))
-                channel_.send(scan_frame(stream->id, searches_text(pushed->scans[i].of_stream())));
+            for (const sql::PushedScan* scan : pushed->scans[i].with_those_below())
+                if (const record::StreamPtr stream = catalog_->stream_named(scan->stream);
+                    stream && scan->reads_stream() && !scan->reads_table)
+                    channel_.send(scan_frame(stream->id, searches_text(*scan)));
         const std::string& first_sql = pushed ? pushed->sql : by_members ? *by_members : query.sql;
         const bool is_changed = by_members || pushed;
         std::vector<store::Value> first_parameters = parameters;
@@ -680,6 +682,10 @@ class QueryWorker {
         add_all(query.warnings, catalog_->cut_warnings());  // before the statements below scan other times
         if (is_merged && !of_values.empty())
             if (std::optional<Warnings> own = unmerged_warnings(statement, read_limits)) of_values = std::move(*own);
+        add_all(of_values, catalog_->sample_doubts(query, of_values, {.deadline_us = deadline_us}));
+        // Half of the remaining time is left for the change itself.
+        if (request.is_for_change)
+            add_all(of_values, catalog_->key_doubts(query, {.deadline_us = (clock_.monotonic_us() + deadline_us) / 2}));
         if (refuses_doubts) TRY(refuse_doubts(SqlUse::query, of_values));
         sink.finish();
         const std::int64_t now_us = clock_.monotonic_us();

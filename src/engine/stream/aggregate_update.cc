@@ -7,7 +7,10 @@
 #include "stream/detail/sketch.h"
 #include "stream/spread.h"
 
+#include <algorithm>
 #include <bit>
+#include <utility>
+#include <vector>
 
 namespace weir::stream::detail {
 
@@ -101,19 +104,33 @@ void add_far_real(const PlannedAggregate& aggregate, const AggregateLayout& layo
     if (far.size() != size) table.on_text_resize(rows.groups[i], size, far.size());
 }
 
+// Reading and writing a group's sum takes longer than adding to it, so the values of one group are added up first.
 void update_decimal_sums(const PlannedAggregate& aggregate, const AggregateLayout& layout, const GroupedRows& rows,
                          GroupTable& table) {
+    struct Subtotal {
+        std::size_t row = SIZE_MAX;  // one of those that it has
+        record::ExactNumber sum;
+    };
+    const auto write = [&](Subtotal& subtotal) {
+        if (subtotal.row == SIZE_MAX) return;
+        std::string& text = text_of(layout, rows, subtotal.row, aggregate.text, table);
+        record::DecimalSum sum(text);
+        sum.add(std::exchange(subtotal.sum, {}));
+        const std::size_t before = text.size();
+        text = sum.encode();
+        if (text.size() != before) table.on_text_resize(rows.groups[subtotal.row], before, text.size());
+    };
+    std::vector<Subtotal> subtotals(std::bit_ceil(std::min<std::size_t>(rows.rows.size(), 256)));
     for (std::size_t i = 0; i < rows.rows.size(); ++i) {
         const Value value = input_value(aggregate.input, rows, i);
         if (value.type == ValueType::null) continue;
         ++rows.accumulators[i][aggregate.word];
-        std::string& text = text_of(layout, rows, i, aggregate.text, table);
-        record::DecimalSum sum(text);
-        sum.add(value.text);
-        const std::size_t before = text.size();
-        text = sum.encode();
-        if (text.size() != before) table.on_text_resize(rows.groups[i], before, text.size());
+        Subtotal& subtotal = subtotals[rows.groups[i] & (subtotals.size() - 1)];
+        if (subtotal.row != SIZE_MAX && rows.accumulators[subtotal.row] != rows.accumulators[i]) write(subtotal);
+        subtotal.row = i;
+        if (const auto number = record::ExactNumber::of_held(value.text)) subtotal.sum = subtotal.sum + *number;
     }
+    std::ranges::for_each(subtotals, write);
 }
 
 void update_hlls(const PlannedAggregate& aggregate, const AggregateLayout& layout, const GroupedRows& rows,

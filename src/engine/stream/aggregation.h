@@ -37,6 +37,7 @@
 #include "base/semantics_rules.h"
 #include "record/aggregate_kind.h"
 #include "record/columns.h"
+#include "record/fingerprint.h"
 #include "store/expression.h"
 #include "store/value.h"
 #include "stream/operator.h"
@@ -118,6 +119,7 @@ struct AggregationPlan {
     // Groups and values in memory; clean ones beyond it are read back from the state store.
     std::uint64_t cache_bytes = limits::views_cache_bytes;
     std::shared_ptr<SharedCache> shared_cache = {};  // of which it takes them; null: they are its own
+    record::FingerprintKey fingerprint_key = {};     // of the distinct values that have left memory
     // Where sessions spill when one entry closes more of them than memory holds; what it is opened with, or null.
     StateDrafts* drafts = nullptr;
 };

@@ -52,8 +52,9 @@ DistinctSets::DistinctSets(const AggregationPlan& plan, const GroupLayout& layou
                .window_letter = 'e',
                .group_letter = 'd',
                .words = layout.has_second ? 1U : 0U,
-               .cache_bytes = plan.cache_bytes / 2,
-               .shared_cache = plan.shared_cache},
+               .cache_bytes = plan.shared_cache ? plan.cache_bytes : plan.cache_bytes / 2,
+               .shared_cache = plan.shared_cache,
+               .fingerprint_key = layout.has_second ? std::nullopt : std::optional(plan.fingerprint_key)},
               state, state_bytes) {}
 
 Status DistinctSets::find(const GroupedRows& rows, GroupTable& groups) {
@@ -75,8 +76,10 @@ Status DistinctSets::find(const GroupedRows& rows, GroupTable& groups) {
                 const std::uint64_t hash = hash_key(key);
                 value = values_.table().find(hash, key);
                 if (value == no_group) {
+                    Window& window = values_.window_at(start_ms);
+                    if (values_.is_known(key, window)) continue;
                     const std::size_t created = values_.created().size();
-                    value = TRY(values_.load_or_create(hash, key, values_.window_at(start_ms)));
+                    value = TRY(values_.load_or_create(hash, key, window));
                     is_new = values_.created().size() > created;
                 }
                 last = value;

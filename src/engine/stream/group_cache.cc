@@ -16,6 +16,7 @@ constexpr std::size_t eviction_steps_per_call = 4096;
 constexpr std::size_t eviction_steps_per_group = 8;
 constexpr unsigned groups_a_turn = 128;              // some 50 us: each of them is a cache miss or two
 constexpr std::uint64_t scanned_keys_per_read = 32;  // a scan reads so many in the time of one look-up
+constexpr std::uint64_t table_share_divisor = 3;     // with fingerprints, the groups get a third of the memory
 
 Error malformed_group() {
     return {Errc::corrupt, "a group's state does not match the view's definition"};
@@ -108,6 +109,12 @@ Result<std::optional<std::string>> GroupCache::read_stored(std::uint64_t hash, s
     std::optional<std::string> stored = TRY(state_.get(concat(options_.prefix, options_.group_letter, key)));
     if (!stored && !stored_keys_ && ++missed_reads_ > count_ / scanned_keys_per_read) TRY(build_filter());
     return stored;
+}
+
+// With the window's serial, so that nothing matches once the window has been dropped, or groups erased from it.
+record::Fingerprint GroupCache::fingerprint_of(std::string_view key, const Window& window) const {
+    const std::uint64_t seed = options_.fingerprint_key.value_or(record::FingerprintKey()).seed;
+    return record::fingerprint({seed ^ (window.serial * 0x9E37'79B9'7F4A'7C15)}, key);
 }
 
 // It has room for the groups to double, if that takes at most half of the cache. Otherwise there is none.
@@ -225,6 +232,7 @@ Result<bool> GroupCache::erase(Window& window,
         const std::string_view key = std::string_view(change.key).substr(prefix.size());
         if (const std::uint32_t index = table_.find(hash_key(key), key); index != no_group) release(index);
     }
+    window.serial = ++last_serial_;
     window.groups -= gone.size();
     count_ -= gone.size();
     window.bytes -= std::min(window.bytes, gone_bytes);
@@ -277,13 +285,17 @@ void GroupCache::free_closing() {
 
 std::uint64_t GroupCache::memory_allowed() {
     if (options_.shared_cache == nullptr) return options_.cache_bytes;
-    const std::uint64_t wanted = std::min<std::uint64_t>(table_.bytes(), options_.cache_bytes);
+    // Fingerprints need their room before the groups have taken it, because the table gives no memory back.
+    const std::uint64_t used = options_.fingerprint_key ? table_.bytes() * table_share_divisor : table_.bytes();
+    const std::uint64_t wanted = std::min(used, options_.cache_bytes);
     if (wanted > taken_bytes_) taken_bytes_ = options_.shared_cache->grow(taken_bytes_, wanted);
     return taken_bytes_;
 }
 
 void GroupCache::evict(std::size_t new_groups) {
     std::uint64_t allowed = memory_allowed();
+    if (options_.fingerprint_key) known_bytes_max_ = allowed - allowed / table_share_divisor;
+    allowed -= known_bytes_max_;
     if (stored_keys_) allowed -= std::min(allowed, stored_keys_->bytes());
     if (table_.bytes() <= allowed) return;
     std::size_t steps = eviction_steps_per_call + eviction_steps_per_group * new_groups;
@@ -303,6 +315,7 @@ void GroupCache::evict(std::size_t new_groups) {
 void GroupCache::release_clean(std::uint32_t index) {
     const Group& group = table_.group(index);
     if ((group.flags & row_held) != 0) group.window->has_evicted_rows = true;
+    if (known_bytes_max_ > 0) known_.add(fingerprint_of(group.key(), *group.window), known_bytes_max_);
     if (stored_keys_) stored_keys_->add(group.hash);
     if (stored_keys_ && stored_keys_->is_full()) stored_keys_.reset();
     release(index);

@@ -5,11 +5,13 @@
 #include "base/limits.h"
 #include "parquet/detail/arrow_durations.h"
 #include "parquet/detail/column_values.h"
+#include "parquet/detail/flat_members.h"
 #include "parquet/detail/json_values.h"
 #include "record/json_string.h"
 
 #include <algorithm>
 #include <deque>
+#include <optional>
 #include <utility>
 
 namespace weir::parquet {
@@ -20,7 +22,7 @@ constexpr std::size_t rows_piece_bytes = 64 * limits::kib, json_row_bytes_max = 
 
 struct SchemaNode {
     const Footer::Column* field = nullptr;
-    std::string member;  // its name as a JSON string, and a colon
+    std::string member;  // what stands before its value: a brace or a comma, its name, and a colon
     detail::ValueLevels levels;
     std::vector<std::size_t> children;
     std::size_t first_column = 0, end_column = 0;  // of those below it
@@ -38,6 +40,7 @@ Result<std::vector<SchemaNode>> schema_tree(const Footer& footer) {
         if (open.empty() || open.size() > schema_depth_max) return unreadable;
         SchemaNode &node = nodes[i], &parent = nodes[open.back()];
         node.field = &footer.schema[i];
+        node.member = parent.children.empty() ? '{' : ',';
         record::append_json_string(node.field->name, node.member);
         node.member += ':';
         node.levels = {parent.levels.definition + (node.field->is_required ? 0U : 1U),
@@ -65,17 +68,58 @@ struct JsonRows::State {
     double rows = 0, rows_read = 0;
     std::size_t held_bytes = 0;
     std::deque<detail::ColumnValues> columns;
+    std::vector<std::optional<detail::FlatMembers>> flat;  // for each child of the root
+    std::vector<char> short_members;                       // of the present row, on their way to `out`
     std::string out;
     std::size_t row_begin = 0;
 
     void begin_group() {
         const Footer::RowGroup& group = footer.row_groups[next_group++];
         rows_left = group.rows;
+        flat.clear();
         columns.clear();
         held_bytes = 0;
         for (const SchemaNode& node : nodes)
             if (node.children.empty())
                 columns.emplace_back(source, *node.field, group.chunks[node.first_column], node.levels, held_bytes);
+        short_members.resize(nodes[0].children.size() * detail::FlatMembers::short_bytes_max);
+        for (const std::size_t child : nodes[0].children) {
+            SchemaNode& node = nodes[child];
+            flat.emplace_back();
+            if (node.children.empty() && !node.field->is_repeated)
+                flat.back().emplace(columns[node.first_column], *node.field, node.member, node.nonfinite);
+        }
+    }
+
+    Status write_row() {
+        row_begin = out.size();
+        char* end = short_members.data();
+        for (std::size_t i = 0; i < flat.size(); ++i) {
+            std::optional<detail::FlatMembers>& members = flat[i];
+            if (char* const next = members ? members->copy_short(end) : nullptr) {
+                end = next;
+                continue;
+            }
+            out += std::string_view(short_members.data(), std::exchange(end, short_members.data()));
+            TRY(check_row_size());
+            TRY(members ? members->append(out) : write_nested(nodes[nodes[0].children[i]]));
+        }
+        out += std::string_view(short_members.data(), end);
+        out += "}\n";
+        return {};
+    }
+
+    Status write_nested(SchemaNode& node) {
+        // The pages of another column may follow, and must not be taken for more values.
+        for (std::size_t c = node.first_column; c < node.end_column; ++c)
+            if (columns[c].is_at_end() || TRY(columns[c].peek()).repetition != 0) return columns[c].damaged();
+        out += node.member;
+        return write_field(node);
+    }
+
+    Status check_row_size() const {
+        if (out.size() - row_begin <= json_row_bytes_max) return {};
+        return Error{Errc::corrupt, "a row of this Parquet file is larger than 60 MiB as JSON"};
     }
 
     // If the field is null, or has no element, this takes the one entry that each of its columns has for that.
@@ -100,8 +144,7 @@ struct JsonRows::State {
     }
 
     Status write_field(SchemaNode& node) {
-        if (out.size() - row_begin > json_row_bytes_max)
-            return Error{Errc::corrupt, "a row of this Parquet file is larger than 60 MiB as JSON"};
+        TRY(check_row_size());
         if (node.field->is_repeated) return write_repeated(node, "[]", [&] { return write_value(node); });
         if (!TRY(skip_if_absent(node))) return write_value(node);
         out += "null";
@@ -129,7 +172,7 @@ struct JsonRows::State {
             return {};
         }
         SchemaNode& first = nodes[node.children[0]];
-        const bool wraps = node.children.size() == 1 && first.field->is_repeated && &node != nodes.data();
+        const bool wraps = node.children.size() == 1 && first.field->is_repeated;
         if (wraps && node.field->meaning == Footer::Meaning::map && first.children.size() == 2)
             return write_repeated(first, "{}", [&] { return write_entry(first); });
         // A map without values is the list of its keys.
@@ -141,7 +184,6 @@ struct JsonRows::State {
                 first, "[]", [&] { return is_element ? write_value(first) : write_field(nodes[first.children[0]]); });
         }
         for (const std::size_t child : node.children) {
-            out += child == node.children[0] ? '{' : ',';
             out += nodes[child].member;
             TRY(write_field(nodes[child]));
         }
@@ -167,17 +209,13 @@ Result<JsonRows> JsonRows::open(Source source) {
 
 Result<std::string> JsonRows::next() {
     State& s = *state_;
+    s.out.reserve(rows_piece_bytes + rows_piece_bytes / 4);
     while (s.out.size() < rows_piece_bytes && (s.rows_left > 0 || s.next_group < s.footer.row_groups.size())) {
         if (s.rows_left == 0) {
             s.begin_group();
             continue;
         }
-        // The pages of another column may follow, and must not be taken for more values.
-        for (detail::ColumnValues& column : s.columns)
-            if (column.is_at_end() || TRY(column.peek()).repetition != 0) return column.damaged();
-        s.row_begin = s.out.size();
-        TRY(s.write_value(s.nodes[0]));
-        s.out += '\n';
+        TRY(s.write_row());
         --s.rows_left;
         ++s.rows_read;
     }
@@ -195,7 +233,7 @@ std::string JsonRows::types() const {
         const bool is_nested = node.field->is_repeated || node.field->meaning == Footer::Meaning::list ||
                                node.field->meaning == Footer::Meaning::map;
         const std::string type = is_nested ? "JSON" : node.children.empty() ? detail::sql_type_of(*node.field) : "";
-        if (!type.empty()) append_all(json, json.size() > 1 ? "," : "", node.member, "\"", type, "\"");
+        if (!type.empty()) append_all(json, json.size() > 1 ? "," : "", node.member.substr(1), "\"", type, "\"");
     }
     return json + '}';
 }

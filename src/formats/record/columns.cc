@@ -16,6 +16,7 @@ void ColumnBatch::reset(const Schema& schema) {
         column.is_skipped = false;
     }
     columns.whole = nullptr;
+    columns.member = nullptr;
     bytes.clear();
     event_time_ms.clear();
     rows = 0;

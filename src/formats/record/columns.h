@@ -37,6 +37,7 @@ struct ColumnData {
 };
 
 struct ColumnBatch;
+struct MemberValues;
 
 // Reading a skipped column is slow but right: it gives that column of a second batch, which has the same rows whole.
 // So what was read before stays valid. Read its texts with ColumnBatch::text(), which looks in that batch too.
@@ -54,6 +55,9 @@ class ColumnList {
     auto end() const { return list_.end(); }
 
     std::function<const ColumnBatch&()> whole;  // returns that second batch; null: no column is skipped
+    // If set, it may know a member of a skipped JSON column, or with no path the values of an untyped one. It returns
+    // null for the others.
+    std::function<const MemberValues*(std::size_t column, const std::vector<std::string>& path)> member;
 
   private:
     friend struct ColumnBatch;

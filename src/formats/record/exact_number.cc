@@ -40,12 +40,6 @@ bool has_at_most(int digits, Coefficient number) {
     return digits >= 0 && number < ten_to(digits) && -number < ten_to(digits);
 }
 
-// Says whether a magnitude that has lost digits grows by one.
-bool rounds_away(ExactNumber::Rounding rounding, int lost_sign, bool lost_half) {
-    using enum ExactNumber::Rounding;
-    return rounding == nearest ? lost_half : (rounding == up && lost_sign > 0) || (rounding == down && lost_sign < 0);
-}
-
 // A held value, taken apart.
 struct HeldParts {
     explicit HeldParts(std::string_view held) {
@@ -246,6 +240,7 @@ std::optional<ExactNumber> ExactNumber::parse(std::string_view text, std::option
 }
 
 std::optional<ExactNumber> ExactNumber::of_real(double real) {
+    if (const std::optional<std::int64_t> millionths = millionths_of(real)) return ExactNumber(*millionths, -6);
     std::array<char, 32> text;
     return parse({text.data(), std::to_chars(text.begin(), text.end(), real, std::chars_format::scientific).ptr});
 }
@@ -286,9 +281,10 @@ char* write_held(char* out, std::int64_t units, int exponent) {
 }
 
 std::string ExactNumber::held() const {
-    if (big_.empty() && is_short_held(small_, exponent_)) {
+    const int odd = exponent_ & 1;
+    if (const Small units = odd != 0 ? small_ * 10 : small_; big_.empty() && is_short_held(units, exponent_ - odd)) {
         std::array<char, held_units_bytes_max> bytes{};
-        return {bytes.data(), write_short_held(bytes.data(), static_cast<std::int64_t>(small_), exponent_)};
+        return {bytes.data(), write_short_held(bytes.data(), static_cast<std::int64_t>(units), exponent_ - odd)};
     }
     const Significand number(*this);
     const bool is_negative = sign() < 0;
@@ -315,6 +311,10 @@ std::string ExactNumber::digits(int places) const {
 }
 
 double ExactNumber::real() const {
+    if (big_.empty() && has_at_most(18, small_) && exponent_ <= 0 && exponent_ >= -18)
+        if (const std::optional<double> nearest =
+                real_of_units(static_cast<std::int64_t>(small_), static_cast<std::int64_t>(ten_to(-exponent_))))
+            return *nearest;
     const Significand number(*this);
     const std::string text = concat("0.", number.digits, "0e", number.point);
     double size = 0;
@@ -402,11 +402,10 @@ ExactNumber ExactNumber::rounded(int places, Rounding rounding) const {
     const int kept = std::clamp(places, -2 * decimal_digits_max, 2 * decimal_digits_max);
     const int lost = -kept - exponent_;
     if (lost <= 0) return *this;
-    if (big_.empty() && lost <= small_digits_max) {
-        const Small rest = small_ % ten_to(lost);
-        const bool grows = rounds_away(rounding, (rest > 0) - (rest < 0), 2 * rest * sign() >= ten_to(lost));
-        return {small_ / ten_to(lost) + (grows ? sign() : 0), -kept};
-    }
+    if (big_.empty() && lost <= 18 && has_at_most(18, small_))  // a division of 128 bits is slow
+        return {rounded_quotient(static_cast<std::int64_t>(small_), static_cast<std::int64_t>(ten_to(lost)), rounding),
+                -kept};
+    if (big_.empty() && lost <= small_digits_max) return {rounded_quotient(small_, ten_to(lost), rounding), -kept};
     Big number(*this, 0);
     number.divide(Big(ExactNumber(1), lost), rounding);
     return number.times_ten_to(-kept);

@@ -89,27 +89,40 @@ struct JsonLookUp::Part {
         return token.kind == Kind::array ? element_from_end(token.raw()) : JsonPiece{};
     }
 
-    // Of a well-formed array: its elements are walked once to be counted, and once to find the one.
-    JsonPiece element_from_end(std::string_view array) {
-        std::vector<std::string_view> elements;
-        const char* const end = array.data() + array.size();
-        detail::Scanner values{Schema{}};
-        const char* at = detail::skip_space(array.data() + 1, end);
-        while (*at != ']') {
-            at = detail::skip_space(at, end);
-            const char* const behind = values.walk<false>(at, end);
-            if (behind == nullptr) return {JsonPiece::Kind::malformed, {}};
-            elements.emplace_back(at, static_cast<std::size_t>(behind - at));
-            at = detail::skip_space(behind, end);
-            if (*at == ',') ++at;
-        }
-        const auto back = static_cast<std::size_t>(from_end);
-        if (back == 0 || back > elements.size()) return {};
-        const std::string_view element = elements[elements.size() - back];
-        (void)values.walk<false>(element.data(), element.data() + element.size());
-        return piece_of(values.token(1));
+    JsonPiece element_from_end(std::string_view array) const {
+        JsonElements elements;
+        if (!elements.split(array)) return {JsonPiece::Kind::malformed, {}};
+        const auto back = static_cast<std::size_t>(from_end), count = elements.found().size();
+        return back == 0 || back > count ? JsonPiece{} : elements.found()[count - back];
     }
 };
+
+struct JsonElements::Walk {
+    detail::Scanner scanner{Schema{}};
+};
+
+JsonElements::JsonElements() : walk_(std::make_unique<Walk>()) {}
+JsonElements::~JsonElements() = default;
+
+bool JsonElements::split(std::string_view json) {
+    found_.clear();
+    const char* const end = json.data() + json.size();
+    const char* at = json.data();
+    const auto take = [&at, end](char wanted) {
+        at = detail::skip_space(at, end);
+        const bool is_there = at < end && *at == wanted;
+        at += is_there ? 1 : 0;
+        return is_there;
+    };
+    if (!take('[')) return false;
+    while (!take(']')) {
+        if (!found_.empty() && !take(',')) return false;
+        at = walk_->scanner.walk<false>(at, end);
+        if (at == nullptr) return false;
+        found_.push_back(piece_of(walk_->scanner.token(1)));
+    }
+    return detail::skip_space(at, end) == end;
+}
 
 JsonLookUp::JsonLookUp(const std::vector<JsonStep>& steps) {
     std::vector<PathStep> path;
@@ -148,16 +161,20 @@ std::string json_text_of(const JsonPiece& text) {
 }
 
 std::string compact_json(std::string_view json) {
-    std::string out;
-    out.reserve(json.size());
-    bool in_text = false;
-    for (std::size_t i = 0; i < json.size(); ++i) {
-        const char c = json[i];
-        if (!in_text && detail::is_space(c)) continue;
-        out.push_back(c);
-        if (c == '"') in_text = !in_text;
-        if (c == '\\' && i + 1 < json.size()) out.push_back(json[++i]);
+    std::string out(json.size(), '\0');
+    char* to = out.data();
+    // Without branches, because quotes and blanks come at no regular distance.
+    unsigned in_text = 0, is_escaped = 0;
+    for (const char c : json) {
+        const auto byte = static_cast<unsigned char>(c);
+        constexpr std::uint64_t blanks = 1ULL << ' ' | 1ULL << '\n' | 1ULL << '\r' | 1ULL << '\t';
+        const unsigned is_blank = static_cast<unsigned>(byte <= ' ') & static_cast<unsigned>(blanks >> (byte & 63U));
+        *to = c;
+        to += in_text | is_escaped | (is_blank ^ 1U);
+        in_text ^= static_cast<unsigned>(c == '"') & ~is_escaped;
+        is_escaped = static_cast<unsigned>(c == '\\') & ~is_escaped;
     }
+    out.resize(static_cast<std::size_t>(to - out.data()));
     return out;
 }
 

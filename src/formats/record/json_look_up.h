@@ -45,6 +45,22 @@ class JsonLookUp {
     std::vector<std::unique_ptr<Part>> parts_;
 };
 
+// Splits arrays into their elements. It checks all of an array's bytes, except for UTF-8.
+class JsonElements {
+  public:
+    JsonElements();
+    ~JsonElements();
+
+    // `json` needs JsonLookUp::padding_bytes readable bytes behind it. False: it is not exactly one array.
+    bool split(std::string_view json);
+    const std::vector<JsonPiece>& found() const { return found_; }  // by the last split; they point into its text
+
+  private:
+    struct Walk;
+    std::unique_ptr<Walk> walk_;
+    std::vector<JsonPiece> found_;
+};
+
 // The text of a piece that is one, without quotes and escapes.
 std::string json_text_of(const JsonPiece& text);
 // Without the blanks between its tokens.

@@ -44,7 +44,7 @@ std::optional<std::string_view> TextPattern::find(std::string_view text) const {
 
 // The limits are a little below those of store/regex_functions.cc, because the functions add to the pattern.
 std::string search_pattern_fault(const std::string& expression) {
-    if (expression.size() > 980) return "it is too long; search for a part of it";
+    if (expression.size() > 980) return "its pattern has more than 980 bytes; search for a part of it";
     const re2::RE2 regex("(?i)" + expression, re2::RE2::Quiet);
     if (!regex.ok()) return regex.error() + "; to find this text as it is, put it in double quotes";
     return regex.ProgramSize() > 1950 ? "it is too complex; shorten it, or repeat less with {n}" : "";

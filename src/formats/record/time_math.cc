@@ -214,8 +214,9 @@ std::optional<TimeField> time_field(std::string_view name) {
 }
 
 double field_of_time(TimeField field, std::int64_t ms) {
-    const BrokenDown t(ms);
     const auto real = [](std::int64_t number) { return static_cast<double>(number); };
+    if (field == TimeField::epoch) return real(ms) / 1000;
+    const BrokenDown t(ms);
     // clang-format off
     switch (field) {
         case TimeField::year: return t.date.year;
@@ -227,7 +228,6 @@ double field_of_time(TimeField field, std::int64_t ms) {
         case TimeField::day_of_year: return real(t.day_of_year());
         case TimeField::weekday: return real(t.weekday);
         case TimeField::iso_weekday: return real(t.iso_weekday());
-        case TimeField::epoch: return real(ms) / 1000;
         default: return field_of_duration(field, t.of_day_ms).value_or(0);
     }
     // clang-format on

@@ -1,6 +1,7 @@
 // Recognizes text that a plain number cannot read, so that a warning can name the type that does.
 #pragma once
 
+#include <string>
 #include <string_view>
 
 namespace weir::record {
@@ -13,5 +14,8 @@ bool is_written_duration(std::string_view text);
 
 // How SQL gets a number from such a duration.
 constexpr std::string_view duration_advice = "for the seconds of a duration, write extract(epoch FROM x::interval)";
+
+// Returns how SQL makes a number of such text, as a clause that begins with "; ", or nothing if no way is known.
+std::string advice_on_number(std::string_view text);
 
 }  // namespace weir::record

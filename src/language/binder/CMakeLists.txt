@@ -1,5 +1,5 @@
 set(binder_sources
-    aggregates.cc binder.cc draws.cc edits.cc from_columns.cc periods.cc places.cc reads.cc restructure.cc rewrite.cc search_calls.cc unnest.cc
+    aggregates.cc binder.cc draws.cc edits.cc from_columns.cc periods.cc places.cc reads.cc restructure.cc rewrite.cc samples.cc search_calls.cc unnest.cc
     clauses/gap_filling.cc clauses/spellings.cc
     search/conditions.cc search/looser_readings.cc search/terms.cc
     typing/calendar_parts.cc typing/comparisons.cc typing/carried_order.cc typing/conversions.cc typing/decimals.cc typing/early_rules.cc typing/equality.cc typing/grouping.cc

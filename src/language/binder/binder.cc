@@ -20,6 +20,7 @@
 #include "binder/typing/steps.h"
 #include "binder/typing/time_of_day.h"
 #include "binder/typing/time_zone.h"
+#include "binder/zones.h"
 #include "record/path.h"
 #include "record/subtypes.h"
 #include "record/time_math.h"
@@ -218,6 +219,7 @@ class Binder {
         out_.positions.emplace_back(out_.sql.size(), tree_.end(whole.span));
         out_.warnings = typed_.warnings();
         out_.doubts_in_change = typed_.doubts_in_change();
+        out_.sampled = typed_.sampled();
         for (const Expr& expr : tree_.exprs)
             if (expr.kind == Kind::parameter && typed_.has_arguments())
                 out_.written_parameters = std::max<std::size_t>(out_.written_parameters, expr.number);
@@ -226,10 +228,14 @@ class Binder {
         return std::move(out_);
     }
 
-    RewrittenQuery flow(const Query& whole) {
+    std::optional<std::size_t> zone_use() const { return typed_.zone_use(); }
+
+    RewrittenQuery flow(const Query& whole, TimeBucket windows = {}) {
+        windows_ = std::move(windows);
         reads_of(whole, true);
         out_.old_results = typed_.old_results();
         out_.warnings = typed_.warnings();
+        out_.sampled = typed_.sampled();
         return std::move(out_);
     }
 
@@ -589,6 +595,18 @@ class Binder {
         return &stored_texts_.emplace_back(Member{source.table, column.name});
     }
 
+    const StoredValue* origin_in(const Source& source, const Column& column) {
+        if (source.table.empty() || column.is_hidden) return column.origin;
+        return &origins_.emplace_back(StoredValue{source.table, column.name});
+    }
+
+    void trace_member(Node& member) {
+        if (!member.is(Op::member_value) || member.args[1]->kind != Kind::string) return;
+        member.from = member.args[0]->from;
+        if (const StoredValue* whole = member.args[0]->origin; whole != nullptr && whole->path.empty())
+            member.origin = &origins_.emplace_back(StoredValue{whole->table, whole->column, member.args[1]->text});
+    }
+
     void note_order(const Member* text) {
         std::vector<Member>& all = out_.ordered_texts;
         if (text != nullptr && all.size() < warnings_max && std::ranges::count(all, *text) == 0) all.push_back(*text);
@@ -660,7 +678,7 @@ class Binder {
         if (const std::optional<Member> below = member_below_payload(scope, node);
             below && std::ranges::count(out_.members, *below) == 0)
             out_.members.push_back(*below);
-        if (node.kind != Kind::column) return;
+        if (node.kind != Kind::column) return trace_member(node);
         const Resolved found = resolve(typed_, scope, node, reads_members_);
         const std::optional<Member>& member = found.member;
         if (uses_) note_use(written, found, scope, reads_->columns.size());
@@ -672,9 +690,14 @@ class Binder {
             node.bucket = found.column->bucket;
             node.stored_text = stored_text_of(*found.source, *found.column);
             node.is_event_time = found.column->is_event_time && found.source == scope.sources.data();
-            node.is_other_time = found.column->is_other_time;
         }
-        if (member && found.column != nullptr) node.args[0]->is_other_time = found.column->is_other_time;
+        if (found.column != nullptr) {
+            Node& column = member ? *node.args[0] : node;
+            column.origin = origin_in(*found.source, *found.column);
+            column.from = found.source;
+            column.is_other_time = found.column->is_other_time;
+            trace_member(node);
+        }
         if (const auto bare = found.column != nullptr ? found.column->bare_column : std::nullopt;
             bare && std::ranges::count(out_.bare_columns, *bare) == 0)
             out_.bare_columns.push_back(*bare);
@@ -756,6 +779,7 @@ class Binder {
         TypedTree::replace(value, *typed_.formed("CASE WHEN $1 THEN $2 END", own, {&filter, typed_.detach(own)}));
         if (own.has_given_type) value.give_type(own.type);
         value.stored_text = own.stored_text;
+        value.origin = own.origin;
     }
 
     void window(const syntax::Window& over, Scope& scope, Node& owner) {
@@ -1062,22 +1086,34 @@ class Binder {
         }
     }
 
-    // UNION, INTERSECT and EXCEPT compare bytes, so all branches spell their JSON and their UUIDs in one way.
+    // Returns the form for a column of DISTINCT or UNION that has these types. Empty: it needs none.
+    std::string member_form(TypeSet type) {
+        const bool needs_one = type.is(of::any | of::text | of::literal | of::number) && groups_members(typed_, type);
+        return needs_one && typed_.is_query() ? one_spelling_form(spelled_columns_++) : "";
+    }
+
+    // UNION, INTERSECT and EXCEPT compare bytes, so all branches spell JSON, UUIDs and members in one way.
     void unite_spellings(std::vector<Outputs>& branches, Node& owner) {
         if (std::ranges::none_of(branches, &Outputs::token)) return;
-        std::vector<std::string_view> common;
+        std::vector<std::string> common;
+        std::vector<TypeSet> all;
         for (const Outputs& branch : branches) {
             common.resize(std::max(common.size(), branch.values.size()));
+            all.resize(common.size());
             for (std::size_t c = 0; c < branch.values.size(); ++c) {
+                all[c] = all[c] | branch.columns[c].type;
                 if (is_stored_json(branch.values[c], branch.columns[c].type)) common[c] = "json_canonical($1)";
                 if (branch.columns[c].type.has(of::uuid)) common[c] = "weir_uuid($1)";
             }
         }
+        for (std::size_t c = 0; c < common.size(); ++c)
+            if (common[c].empty()) common[c] = member_form(all[c]);
         for (Outputs& branch : branches) {
             std::vector<std::string_view> forms(branch.columns.size());
             for (std::size_t c = 0; c < branch.values.size(); ++c) {
                 const TypeSet type = branch.columns[c].type;
-                if (common[c].empty() || !type.may_be_text() || type.has(of::uuid)) continue;
+                const bool is_number = type.is(of::number) && all[c].has(of::any);
+                if (common[c].empty() || !(type.may_be_text() || is_number) || type.has(of::uuid)) continue;
                 if (branch.values[c] == nullptr)
                     forms[c] = common[c];
                 else
@@ -1120,7 +1156,7 @@ class Binder {
         shown_.clear();
         for (std::size_t c = 0; c < all.values.size(); ++c) {
             TypeSet type, first;
-            bool has_real = false;
+            bool has_real = false, has_instant = false;
             for (const Outputs& branch : branches) {
                 if (c >= branch.values.size()) continue;
                 const TypeSet own = branch.columns[c].type;
@@ -1129,6 +1165,8 @@ class Binder {
                                 "give both as epoch_ms(x), or use UNION ALL");
                 type = type | own;
                 has_real = has_real || own.is(of::real);
+                has_instant = has_instant || (own.is(of::stamp | of::microseconds) && !own.has(of::local) &&
+                                              branch.columns[c].bucket.zone != wall_clock_zone);
                 if (!own.is_null() && branch.columns[c].bucket != all.columns[c].bucket) all.columns[c].bucket = {};
             }
             const TypeSet common = common_type(std::exchange(type, {}));
@@ -1136,7 +1174,7 @@ class Binder {
                 if (c >= branch.values.size()) continue;
                 Node* value = branch.values[c];
                 if (value != nullptr && branches.size() > 1) {
-                    apply_time_zone_to_branch(typed_, *value, common);
+                    apply_time_zone_to_branch(typed_, *value, has_instant ? common.without(of::local) : common);
                     convert_branch(typed_, *value, common);
                 }
                 const TypeSet own = value != nullptr ? value->type : branch.columns[c].type;
@@ -1207,8 +1245,12 @@ class Binder {
         if (reads_) read_other_clauses(one, scope, owner);
         for (const syntax::Window* named : one.windows)
             window(*named, scope, owner);
-        for (Node* value : one.is_distinct ? outputs.values : Nodes())
-            if (value != nullptr && is_stored_json(value, value->type)) group_by_value(typed_, *value);
+        for (Node* value : one.is_distinct ? outputs.values : Nodes()) {
+            if (value == nullptr) continue;
+            if (is_stored_json(value, value->type)) group_by_value(typed_, *value);
+            if (const std::string form = member_form(value->type); !form.empty())
+                typed_.apply(*value, form, value->type);
+        }
         branches.push_back(std::move(outputs));
     }
 
@@ -1243,9 +1285,10 @@ class Binder {
                       node.type};
         owner.holes.push_back({whole->source, whole, Binding::loosest, one.alias ? "" : column.name});
         if (one.alias) column.name = *one.alias;
-        column.bucket = bucket_of(node);
+        column.bucket = column_bucket(node);
         column.value = &value;
         column.stored_text = node.stored_text;
+        column.origin = origin_of(node);
         column.is_other_time = scope.select->group_by.empty() && reads_only_other_times(node);
         column.is_event_time = node.is_event_time && node.kind == Kind::column && typed_.is_query();
         outputs.add(std::move(column), &node);
@@ -1274,6 +1317,7 @@ class Binder {
                 shown.is_merged = false;
                 if (uses_ && shown.stream.empty() && &column == event_of(source)) shown.stream = source.table;
                 shown.stored_text = stored_text_of(source, column);
+                shown.origin = origin_in(source, column);
                 shown.is_event_time = column.is_event_time && &source == scope.sources.data() && typed_.is_query();
                 outputs.add(std::move(shown), nullptr);
                 note_read(source, column, ColumnRead::By::star, one.span);
@@ -1282,7 +1326,24 @@ class Binder {
             }
         }
         outputs.is_whole = outputs.is_whole && is_found;
+        if (outputs.is_whole && one.table.size() <= 1 && scope.sources.size() == 1 && scope.select->is_distinct)
+            spell_out_star(one, scope.sources[0], owner);
         if (is_found && one.table.size() > 1) put(one.span, quoted_name(qualifier) + ".*", owner);
+    }
+
+    void spell_out_star(const syntax::Item& star, const Source& source, Node& owner) {
+        std::string items;
+        bool has_member = false;
+        for (const Column& column : source.columns) {
+            if (source.find(column.name) != &column) return;  // two have one name
+            if (column.is_hidden) continue;
+            const std::string name = quoted_name(column.name);
+            std::string form = member_form(column.type);
+            has_member = has_member || !form.empty();
+            append_all(items, items.empty() ? "" : ", ", form.empty() ? name : form.replace(form.find("$1"), 2, name),
+                       " AS ", name);
+        }
+        if (has_member) owner.holes.push_back({tree_.text(star.span), typed_.verbatim(items, *typed_.part(star.span))});
     }
 
     void put(syntax::TokenSpan span, const std::string& text, Node& owner) {
@@ -1349,14 +1410,21 @@ class Binder {
 
     Source window_source(const Table& table, Node& owner) {
         Source found = named_source({.span = table.args[0]->span, .name = dotted_name(table.args[0]->path)}, owner);
+        TimeBucket start = windows_;
         if (const Expr* time = found.is_stream ? nullptr : syntax::window_time_column(table)) {
-            if (const Column* column = found.find(time->path.back().text))
+            if (const Column* column = found.find(time->path.back().text)) {
                 note_read(found, *column, ColumnRead::By::name, {time->span.last - 1, time->span.last});
+                if (column->bucket.zone == wall_clock_zone)
+                    start.zone = wall_clock_zone;
+                else
+                    doubt_other_days(typed_, column->name, column->bucket, "UTC");
+            }
             std::erase_if(found.columns, [](const Column& own) {
                 return same_word(own.name, "window_start") || same_word(own.name, "window_end");
             });
         }
-        found.columns.insert(found.columns.end(), {{"window_start", of::timestamp}, {"window_end", of::timestamp}});
+        for (const char* name : {"window_start", "window_end"})
+            found.columns.push_back({.name = name, .type = of::timestamp, .bucket = start});
         return found;
     }
 
@@ -1423,6 +1491,10 @@ class Binder {
                                                                    " by its text; to compare its values, write ON a.",
                                                                    column.name, " = b.", column.name));
                 check_joined(typed_, left->type, column.type);
+                const StoredValue *a = origin_in(source, *left), *b = origin_in(right, column);
+                if (column.type.has(of::any) && groups_members(typed_, left->type) && typed_.is_query() &&
+                    a != nullptr && b != nullptr)
+                    typed_.note_sampled({SampledUse::As::key, *a, *b});
                 if (never_equal(left->type, column.type))
                     refuse_pair(word, concat(tree_.tokens[word].text, " ", column.name),
                                 concat("write ON a.", column.name, " = b.", column.name));
@@ -1520,8 +1592,15 @@ class Binder {
         if (const Expr& name = term.bare(); column && meanings_)
             note_meaning(name.span.first, name.path.empty() ? "ORDER BY " + name.text : name.path[0].text,
                          meaning_of(first.columns[*column]));
-        if (branches.size() > 1) {  // its terms must be columns of the result
-            if (!column && term.bare().path.size() != 1) expression(term, scope, owner);
+        if (branches.size() > 1) {                               // its terms must be columns of the result
+            const auto is_its_member = [&](const Column& one) {  // its item may get a form, and then differ
+                return !column && one.type.has(of::any) && one.value != nullptr &&
+                       same_word(tree_.text(one.value->span), tree_.text(term.bare().span));
+            };
+            if (const auto same = std::ranges::find_if(first.columns, is_its_member); same != first.columns.end())
+                put(term.bare().span, std::to_string(same - first.columns.begin() + 1), owner);
+            else if (!column && term.bare().path.size() != 1)
+                expression(term, scope, owner);
             if (column && first.columns[*column].type.is_json())
                 typed_.warn(
                     WarningCode::text_order,
@@ -1552,6 +1631,8 @@ class Binder {
     const Query* outermost_ = nullptr;
     std::map<const syntax::Window*, RangeKey> range_keys_;  // by the window that has the ORDER BY
     std::vector<Common> commons_;                           // of the WITHs around the present query, the innermost last
+    std::deque<StoredValue> origins_;                       // nodes and columns point into it
+    std::size_t spelled_columns_ = 0;                       // see one_spelling_form()
     std::deque<Member> stored_texts_;                       // nodes and columns point into it
     std::deque<Expr> calls_;                                // for functions in FROM
     std::vector<std::string> member_names_;  // the first part of each bare name that was read as a member
@@ -1562,6 +1643,7 @@ class Binder {
     std::optional<Meanings> meanings_;                                            // only with reads_
     std::optional<std::map<std::size_t, std::pair<NameUse, std::size_t>>> uses_;  // by token; only with reads_
     bool is_view_ = false;
+    TimeBucket windows_;                          // of the flow's own TUMBLE or HOP, if that has a ZONE
     std::map<const Node*, std::size_t> read_of_;  // the nodes that are a column or a member of one: which of reads_
     SearchCalls searches_;
     std::set<const Expr*> result_names_;
@@ -1623,6 +1705,18 @@ std::vector<TimeBucket> query_buckets(const syntax::Tree& tree, const Query& que
 
 RewrittenQuery flow_as_query(const syntax::Tree& tree, const Query& query, const FindShape& find, int semantics) {
     return Binder(tree, semantics, &find, {}, {}, true).flow(query);
+}
+
+RewrittenQuery zoned_flow_as_query(const syntax::Tree& tree, const Query& query, const FindShape& find, int semantics,
+                                   const std::string& zone_of_windows) {
+    return Binder(tree, semantics, &find, {}, {}, true).flow(query, {"1d", zone_of_windows});
+}
+
+std::optional<std::size_t> first_use_of_zone(const syntax::Tree& tree, const Query& query, const FindShape& find,
+                                             std::string_view zone, bool is_flow) {
+    Binder binder(tree, semantics_newest, &find, {}, zone, is_flow);
+    binder.reads_of(query, is_flow);
+    return binder.zone_use();
 }
 
 Reads expression_reads(const syntax::Tree& tree, const Expr& expr, std::span<const NamedShape> sources) {

@@ -138,14 +138,25 @@ Edit clause_behind(const syntax::Tree& tree, TokenSpan span, std::string text) {
     return {Edit::Order::closes_query, tree.end(span), tree.end(span), std::move(text)};
 }
 
-void move_draws_of_values(const syntax::Tree& tree, const syntax::Select& select, std::vector<Edit>& edits) {
-    for (const syntax::Expr* value : parts_of(select)) {
+void move_draws_of_values(const syntax::Tree& tree, const DrawnExprs& values, std::vector<Edit>& edits) {
+    for (const syntax::Expr* value : values) {
         RowDraws draws(tree);
         draws.add(value, false);
         if (const std::string from = draws.move(edits); !from.empty())
             edits.insert(edits.end(), {text_before(tree, value->span, "(SELECT "),
                                        clause_behind(tree, value->span, concat(" FROM ", from, ")"))});
     }
+}
+
+// Returns the ON that means the same as a WHERE, so that it can read tables behind its own. Null: there is none.
+const syntax::Expr* last_condition(const syntax::Select& select) {
+    const auto keeps_right = [](const syntax::Table* table) {
+        return table->join == syntax::Join::right || table->join == syntax::Join::full;
+    };
+    return select.from.empty() || select.from.back().join == syntax::Join::left ||
+                   std::ranges::any_of(tables_of(select.from), keeps_right)
+               ? nullptr
+               : select.from.back().on;
 }
 
 void move_draws(const syntax::Tree& tree, const syntax::Query& query, const syntax::Select& select,
@@ -162,6 +173,7 @@ void move_draws(const syntax::Tree& tree, const syntax::Query& query, const synt
     }
     // SQLite tests a condition that reads no column in the outermost loop of a join.
     draws.add(select.where, tables_of(select.from).size() > 1);
+    draws.add(last_condition(select), true);
     for (const syntax::Expr* part : parts_of(select))
         if (part->span.first >= select.where_end) draws.add(part, false);
     for (const syntax::Expr* term : is_sorted ? sort_terms(query) : DrawnExprs())
@@ -236,6 +248,17 @@ std::vector<Edit> number_draws(const syntax::Tree& tree) {
     return edits;
 }
 
+bool draws_twice_in_join(const syntax::Tree& tree) {
+    std::vector<Edit> edits;
+    for (const syntax::Select& select : tree.selects) {
+        RowDraws draws(tree);
+        for (const syntax::Table* table : tables_of(select.from))
+            if (table->on != last_condition(select)) draws.add(table->on, false);
+        if (!draws.move(edits).empty()) return true;
+    }
+    return false;
+}
+
 std::vector<Edit> draw_once(const syntax::Tree& tree) {
     std::vector<Edit> edits;
     bool has_join = false;
@@ -243,7 +266,9 @@ std::vector<Edit> draw_once(const syntax::Tree& tree) {
         for (const syntax::Select* select : query.selects) {
             has_join = has_join || tables_of(select->from).size() > 1;
             if (select->rows.empty()) move_draws(tree, query, *select, edits);
-            if (!select->rows.empty()) move_draws_of_values(tree, *select, edits);
+            if (!select->rows.empty()) move_draws_of_values(tree, parts_of(*select), edits);
+            for (const syntax::Table* table : tables_of(select->from))
+                move_draws_of_values(tree, table->args, edits);
         }
     }
     for (const syntax::Select& select : tree.selects)

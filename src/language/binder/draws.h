@@ -32,6 +32,9 @@ DrawNumbers draw_numbers(const syntax::Tree& tree);
 // Returns the edits that make draws of the calls that are none yet.
 std::vector<Edit> number_draws(const syntax::Tree& tree);
 
+// Whether a bound query repeats a draw in an ON, where draw_once() has no place to compute it.
+bool draws_twice_in_join(const syntax::Tree& tree);
+
 // Returns the edits that make SQLite compute each draw of a bound query once for a row.
 std::vector<Edit> draw_once(const syntax::Tree& tree);
 

@@ -109,10 +109,7 @@ class NameJudge {
         if (change != nullptr) check_target(change->verb == syntax::Change::Verb::deletion);
         for (const NameUse& use : uses_)
             for (const NameUse::Rival& rival : use.rivals)
-                if (hides(use, rival) && !faulty_.contains(&use))
-                    add(WarningCode::hidden_member, use, &rival,
-                        concat(use.name, " is ambiguous: it names ", meaning_of(use), ", and events of ",
-                               rival.relation, " have a member of that name", risk_of(use)));
+                if (hides(use, rival) && !faulty_.contains(&use)) check_hidden_member(use, rival);
         if (change != nullptr) check_joins(*change_, find);
         if (change != nullptr) check_target_is_connected(*change, find);
         for (const Select& select : tree_.selects)
@@ -215,6 +212,15 @@ class NameJudge {
         return rival.is_hidden && (use.source || std::ranges::none_of(uses_in(use.value->span), is_that_member));
     }
 
+    // Whether the name stands in a subquery of FROM, and reads an earlier table. Only the subquery of a SEMI or ANTI
+    // JOIN can do that, because it runs in an EXISTS.
+    static bool leaves_joined_subquery(const NameUse& use) {
+        return std::ranges::any_of(syntax::tables_of(use.owner->from), [&use](const syntax::Table* table) {
+            return table->query != nullptr && use.written->token >= table->span.first &&
+                   use.written->token < table->span.last;
+        });
+    }
+
     // In an event flow, a whole term of GROUP BY means the alias, unless another item is that very name.
     static bool groups_by_alias(const NameUse& use) {
         const auto is_that_name = [&use](const syntax::Item& item) {
@@ -246,6 +252,16 @@ class NameJudge {
                             concat(use.name, " means ", meaning_of(use), " and not the member of ", rival.relation,
                                    ", so its condition reads nothing of the subquery"));
         }
+    }
+
+    void check_hidden_member(const NameUse& use, const NameUse::Rival& rival) {
+        if (leaves_joined_subquery(use))
+            add(WarningCode::unbound_condition, use, &rival,
+                concat("in the subquery of this join, ", use.name, " means ", meaning_of(use),
+                       " and not the member of ", rival.relation));
+        add(WarningCode::hidden_member, use, &rival,
+            concat(use.name, " is ambiguous: it names ", meaning_of(use), ", and events of ", rival.relation,
+                   " have a member of that name", risk_of(use)));
     }
 
     // Finds a JOIN of a stored relation that no condition connects with the tables before it. A comma, CROSS JOIN, ON

@@ -11,6 +11,7 @@
 #include "binder/search.h"
 #include "binder/search_calls.h"
 #include "binder/tokens.h"
+#include "binder/zones.h"
 #include "syntax/parser.h"
 #include "types/type.h"
 
@@ -42,6 +43,10 @@ constexpr std::array<HiddenColumn, 6> hidden_columns = {{
 void draw_once_for_a_row(RewrittenQuery& bound) {
     const auto parsed = read_query(bound.sql, syntax::Grammar::sqlite);
     if (!parsed) return;  // SQLite says why
+    if (draws_twice_in_join(parsed.value().tree))
+        bound.warnings.emplace_back(WarningCode::misleading_syntax,
+                                    "random() would be drawn twice for a row in this ON; select it in a subquery, as "
+                                    "in (SELECT *, random() AS r FROM t), and use that column");
     std::vector<Edit> edits = draw_once(parsed.value().tree);
     Placed once = apply_edits({bound.sql, bound.positions}, edits);
     bound.sql = std::move(once.sql);
@@ -132,8 +137,12 @@ std::string shape_type(const record::Column& column) {
 TableShape stream_shape(const std::string& name, const record::Schema& schema) {
     TableShape shape;
     shape.name = name;
-    for (const record::Column& column : schema.columns)
+    for (const record::Column& column : schema.columns) {
         shape.columns.emplace_back(column.name, shape_type(column));
+        if (!column.is_local) continue;
+        shape.buckets.resize(shape.columns.size());
+        shape.buckets.back().zone = wall_clock_zone;
+    }
     for (const HiddenColumn& hidden : hidden_columns)
         shape.columns.emplace_back(hidden.name, hidden.type);
     if (schema.partitions > 1) shape.columns.emplace_back(arrival_rank_column, "INTEGER");

@@ -87,7 +87,8 @@ struct TableShape {
     std::vector<TimeBucket> buckets = {};      // of a view that a query reads: by column, or empty
     std::vector<std::string> identities = {};  // column_identities() of bound_sql.h, if they are known
     std::vector<FieldColumn> fields = {};
-    bool is_encoded = false;  // `_value` may be Avro or Protobuf
+    bool is_encoded = false;                // `_value` may be Avro or Protobuf
+    std::vector<std::string> indexed = {};  // of a table or view that a query reads: the first column of each index
     bool operator==(const TableShape&) const = default;
 };
 
@@ -109,6 +110,27 @@ struct Member {
     bool is_below_payload = false;  // it is written with the column: payload.user.id, or payload ->> 'user'
     bool is_searched = false;       // it is a field of search(), which any stream can have
     bool operator==(const Member&) const = default;
+};
+
+// A column of a stream, table or view, or a member of it.
+struct StoredValue {
+    std::string table, column;
+    std::string path = {};  // the right operand of ->>
+    bool operator==(const StoredValue&) const = default;
+};
+
+// A use of a stored value that is right only for certain values (samples.h).
+struct SampledUse {
+    enum class As : std::uint8_t {
+        number,  // it is TEXT or a member in arithmetic
+        length,  // it is subtracted from a time
+        code,    // it is TEXT that must equal `number`
+        key      // it is a member that must equal `other`, in the same spelling
+    } as;
+    StoredValue value;
+    StoredValue other = {};
+    std::string number = {};
+    bool operator==(const SampledUse&) const = default;
 };
 
 // A call of search().
@@ -138,6 +160,7 @@ struct RewrittenQuery {
     std::vector<Member> bare_columns = {};  // those that it names, of the columns with FieldColumn::reads_bare_value
     // The results that it has only because of an old SEMANTICS, as in "random() is a 64-bit integer".
     std::vector<std::string> old_results = {};
+    std::vector<SampledUse> sampled = {};
 
     std::size_t user_position(std::size_t rewritten) const;
 };

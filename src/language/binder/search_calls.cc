@@ -80,6 +80,10 @@ Result<NamedShape> searched_relation(const syntax::Tree& tree, const syntax::Exp
         names.push_back(path.back().text);
     }
     NamedShape narrowed = owner == nullptr ? NamedShape() : *owner;
+    std::vector<TimeBucket>& buckets = narrowed.shape.buckets;
+    for (std::size_t c = std::min(buckets.size(), narrowed.shape.columns.size()); c-- > 0;)
+        if (!find_named(names, narrowed.shape.columns[c].first))
+            buckets.erase(buckets.begin() + static_cast<std::ptrdiff_t>(c));
     std::erase_if(narrowed.shape.columns, [&names](const auto& column) { return !find_named(names, column.first); });
     std::erase_if(narrowed.shape.fields,
                   [&names](const FieldColumn& field) { return !find_named(names, field.column); });

@@ -10,6 +10,7 @@ using syntax::error_at;
 using syntax::find_named;
 using syntax::first_word;
 using syntax::format_size;
+using syntax::has_operator;
 using syntax::names_in;
 using syntax::next_token;
 using syntax::only_token;

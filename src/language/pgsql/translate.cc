@@ -238,6 +238,7 @@ void add_column(std::vector<Relation>& relations, std::string_view table, std::s
         relations.push_back({std::string(table), {}, kind == "stream", kind == "table"});
     relations.back().columns.push_back({std::string(column), type_of_column(type), modifier_of_column(type), is_uuid,
                                         default_value == record::now_default});
+    relations.back().columns.back().has_only_ms = type == "TIMESTAMP" || type == "TIMESTAMP LOCAL";
 }
 
 Translation translate(std::string_view text, const Session& session, std::span<const Parameter> parameters) {

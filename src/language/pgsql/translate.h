@@ -23,7 +23,8 @@ struct Column {
     std::int32_t modifier = -1;  // as in pg_attribute.atttypmod
     bool is_uuid = false;        // its type is text, unless the session has set weir.uuid
     bool defaults_to_now = false;
-    bool has_months = false;  // of a result: an interval that is held as text (types.h)
+    bool has_months = false;   // of a result: an interval that is held as text (types.h)
+    bool has_only_ms = false;  // a stored TIMESTAMP without (6)
 
     Type shown_type(bool shows_uuids) const { return is_uuid && shows_uuids ? Type::uuid : type; }
 };

@@ -62,12 +62,8 @@ inline bool is_array(Type type) {
 }
 // Turns ISO 8601's P1DT2H into '1 day 2 hour'. Other text stays as it is.
 std::string interval_in_words(std::string_view text);
-// A BLOB column reads text as base64, and PostgreSQL takes its bytes. Text that can be base64 is left to the column,
-// with this warning.
+// A BLOB column reads text as base64, and PostgreSQL takes its bytes. So text that can be base64 is ambiguous.
 bool may_be_base64(std::string_view text);
-inline constexpr std::string_view base64_warning =
-    "text for a bytea column was not stored as its own bytes: the column decodes it, by default as base64. To store "
-    "the bytes, write them in hex ('\\x61626364'), or in an INSERT cast the text: 'abcd'::bytea";
 // For a RowDescription.
 std::int16_t size_of(Type type);
 

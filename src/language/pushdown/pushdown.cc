@@ -6,10 +6,12 @@
 #include "binder/edits.h"
 #include "binder/tokens.h"
 #include "pushdown/detail/any_order.h"
+#include "pushdown/detail/grouped_subqueries.h"
 #include "pushdown/detail/lookups.h"
 #include "pushdown/detail/merged_subqueries.h"
 #include "pushdown/detail/pushed_statement.h"
 #include "pushdown/detail/scan_terms.h"
+#include "pushdown/detail/union_scans.h"
 #include "pushdown/detail/window_scans.h"
 #include "syntax/parser.h"
 #include "types/functions.h"
@@ -20,6 +22,7 @@
 #include <functional>
 #include <iterator>
 #include <map>
+#include <set>
 #include <utility>
 
 namespace weir::sql {
@@ -27,6 +30,7 @@ namespace {
 
 constexpr std::size_t pushed_scans_max = 16;
 constexpr std::size_t pushed_outputs_max = 200;
+constexpr std::size_t pushed_tokens_max = 4'000;
 
 // SQLite marks the result of a JSON function, and a function that builds JSON quotes the arguments without that mark.
 // A column of a scan cannot carry it.
@@ -87,6 +91,36 @@ bool keeps_json_marks(const syntax::Tree& tree, const syntax::Query& root) {
     return true;
 }
 
+bool unnests(const syntax::Tree& tree) {
+    return std::ranges::any_of(tree.selects, [](const syntax::Select& select) {
+        return select.from.size() > 1 && select.from[1].form == syntax::Table::Form::function;
+    });
+}
+
+// json_each marks the elements that are objects or arrays. The PostgreSQL port quotes only those WHEN type = 'text'.
+bool keeps_element_marks(const syntax::Tree& tree) {
+    std::set<const syntax::Expr*> of_texts;
+    for (const syntax::Expr& choice : tree.exprs) {
+        for (std::size_t i = 1; choice.kind == syntax::Kind::choice && !choice.has_subject && i < choice.args.size();
+             i += 2) {
+            const syntax::Expr &test = choice.args[i - 1]->bare(), &then = choice.args[i]->bare();
+            if (!test.is(syntax::Op::equal) || !then.is_call("json_quote") || then.args.size() != 1) continue;
+            const syntax::Expr &type = test.args[0]->bare(), &word = test.args[1]->bare(), &cast = then.args[0]->bare();
+            if (type.path.size() != 2 || type.path[1].text != "type" || word.kind != syntax::Kind::string ||
+                word.text != "text" || cast.kind != syntax::Kind::cast)
+                continue;
+            const syntax::Expr& value = cast.args[0]->bare();
+            if (value.path.size() == 2 && value.path[0].text == type.path[0].text) of_texts.insert(&then);
+        }
+    }
+    for (const syntax::Expr& call : tree.exprs)
+        for (std::size_t i = 0; i < call.args.size() && !of_texts.contains(&call); ++i)
+            if (reads_json_mark(call, i) && !makes_json_mark(call.args[i]->bare()) &&
+                may_have_json_mark(*call.args[i], [](const syntax::Expr&) { return true; }))
+                return false;
+    return true;
+}
+
 // A join finds a stream's rows by an expression if that is a column of its table. So `own = other` gets `AND other =
 // key` behind it. The key is NUMERIC, so it equals whatever the expression equals, and more; the original decides.
 struct JoinEquality {
@@ -119,7 +153,8 @@ class ScanPlanner {
         scan_.is_joined = scan_.is_joined || terms_.has_other_names();  // a correlated subquery
         const std::string alias = table_.alias ? "" : " AS " + quoted_name(shape_.name);
         edit(table_.span, quoted_name(scan_.name) + alias);
-        const LookUp look_up = is_source(shape_) ? LookUp::no : look_up_of(key);
+        const LookUp look_up = is_window_source(shape_) ? LookUp::no : look_up_of(key);
+        if (look_up != LookUp::no && is_source(shape_)) return false;  // SQLite asks each branch
         if (look_up == LookUp::by_offset || (look_up == LookUp::by_key && !scan_.is_joined)) return false;
         if (look_up == LookUp::by_key) {
             scan_.finds_by_key = true;
@@ -129,7 +164,7 @@ class ScanPlanner {
             const bool fits = scan_.mode == Mode::rows    ? plan_rows(key, is_nested)
                               : scan_.mode == Mode::parts ? plan_parts()
                                                           : plan_groups(is_nested);
-            if (!fits || scan_.outputs.size() > pushed_outputs_max) return false;
+            if (!fits || scan_.outputs.size() > pushed_outputs_max || is_left_to_table(key, is_nested)) return false;
             for (const ScanNode test : restricting_)
                 add_join_key(test, out.equalities);
         }
@@ -146,7 +181,8 @@ class ScanPlanner {
         edit({select_.select.from[0].span.first, select_.select.from_end},
              concat(quoted_name(scan_.name), " AS ", quoted_name(table_.alias.value_or(shape_.name))));
         if (!lookups.add_to(scan_, terms_, stream.rows) || !plan_groups(is_nested) ||
-            scan_.outputs.size() > pushed_outputs_max || lookups.prefers_parts(scan_, stream.rows))
+            scan_.outputs.size() > pushed_outputs_max || lookups.prefers_parts(scan_, stream.rows) ||
+            is_left_to_table(stream.key, is_nested))
             return false;
         for (const syntax::Item& item : select_.select.items) {
             const JoinedColumn* column = terms_[scan_node(item.value)].joined;
@@ -168,8 +204,7 @@ class ScanPlanner {
     std::string why_not_grouped() {
         if (!aggregates() || scan_.finds_by_key) return {};
         for (const ScanNode node : select_.nodes) {
-            if (node->query != nullptr && !statement_.names.is_closed(*node->query))
-                return "a subquery reads the columns around it";
+            if (is_correlated(node)) return "a subquery reads the columns around it";
             if (node->over == nullptr && !terms_[node].is_aggregate && statement_.is_unstable_call(*node))
                 return "the query calls a function that scans do not compute";
         }
@@ -187,6 +222,11 @@ class ScanPlanner {
     bool aggregates() const {
         return !select_.group_by.empty() ||
                std::ranges::any_of(select_.nodes, [this](ScanNode node) { return terms_[node].is_aggregate; });
+    }
+
+    // Whether it is a subquery that SQLite runs for each row.
+    bool is_correlated(ScanNode node) const {
+        return node->query != nullptr && !terms_[node].is_member && !statement_.names.is_closed(*node->query);
     }
 
     void edit(TokenSpan span, std::string text) { edits_.push_back(replacing(statement_.tree, span, std::move(text))); }
@@ -234,6 +274,23 @@ class ScanPlanner {
         equalities.push_back({test, other, quoted_name(name)});
     }
 
+    // Whether SQLite has the planned outputs of a table as soon. Plain aggregates without groups need no sort, and an
+    // index gives it the first groups, or those that an outer SELECT asks for.
+    bool is_left_to_table(const std::vector<int>& indexed, bool is_nested) const {
+        if (!scan_.reads_table || is_source(shape_)) return false;
+        if (!scan_.lookups.empty() && scan_.lookups[0].kind != PushedScan::Lookup::Kind::join) return false;
+        const auto is_cheap = [](const Output& one) {
+            return one.kind != Output::Kind::key && one.kind <= Output::Kind::max && one.distinct == none;
+        };
+        const auto is_indexed = [&](const Output& one) {
+            return one.kind == Output::Kind::key && scan_.terms[one.term].kind == PushedScan::Term::Kind::input &&
+                   std::ranges::count(indexed, static_cast<int>(scan_.terms[one.term].inputs[0])) > 0;
+        };
+        const bool may_need_few = is_nested || (select_.limit != nullptr && !scan_.top);
+        return std::ranges::all_of(scan_.outputs, is_cheap) ||
+               (may_need_few && std::ranges::any_of(scan_.outputs, is_indexed));
+    }
+
     // The stream's own table finds events by their id or their offset without a scan.
     enum class LookUp : std::uint8_t { no, by_key, by_offset };
     LookUp look_up_of(const std::vector<int>& key) const {
@@ -253,10 +310,14 @@ class ScanPlanner {
                     const std::size_t column =
                         side->path.size() == 1 ? column_named(side->path[0].text) : terms_[side].column;
                     if (column != none && shape_.columns[column].first == "_offset") return LookUp::by_offset;
-                    if (test->is(syntax::Op::equal) || (is_in && !test->is_negated)) equated.push_back(column);
+                    if (test->is(syntax::Op::equal) || (is_in && !test->is_negated) ||
+                        (scan_.reads_table && !terms_[test].is_own))
+                        equated.push_back(column);
                 }
             }
         }
+        const auto is_equated = [&equated](int column) { return has_all(equated, {column}); };
+        if (scan_.reads_table && std::ranges::any_of(key, is_equated)) return LookUp::by_key;
         return has_all(equated, key) || (table_.is_natural && !key.empty()) ? LookUp::by_key : LookUp::no;
     }
     static bool has_all(const std::vector<std::size_t>& columns, const std::vector<int>& key) {
@@ -302,7 +363,7 @@ class ScanPlanner {
     // An aggregate of this SELECT's columns is its own, even inside a subquery: (SELECT max(s.n)) reads all rows of s.
     bool may_aggregate_in_subquery() const {
         for (const ScanNode node : select_.nodes) {
-            if (node->query == nullptr || statement_.names.is_closed(*node->query)) continue;
+            if (!is_correlated(node)) continue;
             for (const syntax::Expr& call : statement_.tree.exprs) {
                 if (call.kind != syntax::Kind::call || call.token < node->query->span.first ||
                     call.token >= node->query->span.last)
@@ -348,7 +409,9 @@ class ScanPlanner {
     bool plan_rows(const std::vector<int>& key, bool is_nested) {
         plan_top();
         const bool reads_all = aggregates() || terms_.has_unknown_calls() || has_window() || is_source(shape_);
-        const bool may_get_keys = std::ranges::any_of(restricting_, &syntax::Expr::query);
+        const auto is_looked_up = [this](ScanNode node) { return statement_.looked_up.contains(node); };
+        const bool may_get_keys = std::ranges::any_of(restricting_, &syntax::Expr::query) ||
+                                  (select_.limit == nullptr && std::ranges::any_of(select_.nodes, is_looked_up));
         if (!scan_.top && scan_.conditions.empty() && !scan_.is_joined && !reads_all && !may_get_keys) {
             if (!is_nested && select_.order_by.empty()) return false;  // the log serves the first rows sooner
             // The SELECT around it may look events up.
@@ -366,8 +429,7 @@ class ScanPlanner {
     }
 
     bool can_group() const {
-        for (const ScanNode node : select_.nodes)
-            if (node->query != nullptr && !statement_.names.is_closed(*node->query)) return false;
+        if (std::ranges::any_of(select_.nodes, [this](ScanNode node) { return is_correlated(node); })) return false;
         return !terms_.has_unknown_calls() && std::ranges::count(select_.items, nullptr) == 0;
     }
 
@@ -433,10 +495,34 @@ class ScanPlanner {
         });
     }
 
+    bool is_read_unordered() const {
+        return is_read_in_any_order(statement_.tree, statement_.names, *statement_.names.source_of(table_).scope,
+                                    has_canonical_items());
+    }
+
+    // The items are the keys of groups, which come in the order in which DISTINCT would give them.
+    bool plan_distinct(bool is_nested) {
+        const bool stops_early = select_.limit != nullptr && select_.order_by.empty();
+        if (stops_early || !can_group()) return false;
+        for (const ScanNode item : select_.items) {
+            if (!is_key(item)) return false;
+            grouped_.push_back({terms_.text(item), key_name(item)});
+        }
+        if (!std::ranges::all_of(left_to_sqlite(), [this](ScanNode node) { return rewrite(node); })) return false;
+        const syntax::Select& select = select_.select;
+        edit({select.span.first + 1, select.span.first + 2}, "");
+        if (select.from_end < select.where_end) edit({select.from_end, select.where_end}, "");
+        const bool stays_apart = is_nested && select_.limit == nullptr;
+        scan_.keeps_first_order = !stays_apart || !is_read_unordered();
+        const std::size_t end = statement_.tree.tokens[select_.query.order_end - 1].end();
+        if (stays_apart) edits_.push_back({Edit::Order::closes_query, end, end, " LIMIT -1 OFFSET 0"});
+        return true;
+    }
+
     bool plan_groups(bool is_nested) {
-        if (!can_group() || !aggregates() || scan_.is_joined || select_.is_compound || select_.select.is_distinct ||
-            !remaining_.empty() || has_window() || !select_.select.windows.empty() || !add_grouped())
-            return false;
+        if (scan_.is_joined || !remaining_.empty() || has_window() || !select_.select.windows.empty()) return false;
+        if (select_.select.is_distinct) return !aggregates() && !select_.is_compound && plan_distinct(is_nested);
+        if (!can_group() || !aggregates() || !add_grouped()) return false;
         if (!std::ranges::all_of(left_to_sqlite(), [this](ScanNode node) { return rewrite(node); })) return false;
         if (!grouped_.empty()) plan_top_groups();
         for (Output& one : scan_.outputs)
@@ -448,10 +534,9 @@ class ScanPlanner {
         // BY if that has as many terms.
         // A subquery must not be merged into a join, which would scan again for each row. An OFFSET prevents that, but
         // makes SQLite sort in a B-tree, which is slow once it spills. GROUP BY does both, with a merge sort.
-        const bool stays_apart = is_nested && select_.limit == nullptr;
-        const bool is_sorted = !stays_apart || !select_.order_by.empty() ||
-                               !is_read_in_any_order(statement_.tree, statement_.names,
-                                                     *statement_.names.source_of(table_).scope, has_canonical_items());
+        // A SELECT of a UNION can only have the GROUP BY.
+        const bool stays_apart = select_.is_compound || (is_nested && select_.limit == nullptr);
+        const bool is_sorted = !stays_apart || select_.is_compound || !select_.order_by.empty() || !is_read_unordered();
         const bool regroups = is_sorted && stays_apart && select_.order_by.empty() && !grouped_.empty();
         const char* const clause = regroups ? " GROUP BY " : " ORDER BY ";
         std::string end;
@@ -462,8 +547,9 @@ class ScanPlanner {
                           is_member ? ")" : "");
             if (select_.order_by.size() == grouped_.size() && select_.query.order_by[i].is_descending) end += " DESC";
         }
-        if (stays_apart && !regroups) end += " LIMIT -1 OFFSET 0";
-        const std::size_t position = statement_.tree.tokens[select_.query.order_end - 1].end();
+        if (stays_apart && !regroups) end += select_.is_compound ? " GROUP BY NULL" : " LIMIT -1 OFFSET 0";
+        const std::size_t last = select_.is_compound ? select_.select.span.last : select_.query.order_end;
+        const std::size_t position = statement_.tree.tokens[last - 1].end();
         edits_.push_back({Edit::Order::closes_query, position, position, end});
         return !scan_.outputs.empty();
     }
@@ -575,14 +661,44 @@ struct PushedStream {
     PushdownCatalog::Stream stream;
 };
 
-// The largest first.
-std::vector<PushedStream> streams_of(const PushedStatement& statement, const syntax::Select& select) {
+// Whether a scan would look up a correlated subquery of its WHERE, which SQLite is slow at.
+bool filters_by_groups(const PushedStatement& statement, const syntax::Select& select) {
+    return select.where != nullptr && contains(*select.where, [&statement](const syntax::Expr& part) {
+               return statement.looked_up.contains(&part) && reads_groups(*part.query);
+           });
+}
+
+// Returns the largest table or view of a SELECT that groups or looks groups up, if a scan can take its place.
+std::optional<PushedStream> table_to_group(const PushedStatement& statement, const SubqueryPlanner& subqueries,
+                                           const syntax::Select& select) {
+    const auto has_aggregate = [&statement](ScanNode value) {
+        return contains(*value, [&statement](const syntax::Expr& part) { return statement.is_unstable_call(part); });
+    };
+    if (!statement.catalog.table ||
+        (select.group_by.empty() && !select.is_distinct && std::ranges::none_of(parts_of(select), has_aggregate) &&
+         !filters_by_groups(statement, select)))
+        return std::nullopt;
+    std::optional<PushedStream> largest;
+    for (const syntax::Table* table : tables_of(select.from)) {
+        const std::optional<TableShape>& shape = statement.names.source_of(*table).shape;
+        std::optional<PushdownCatalog::Stream> stored = shape ? statement.catalog.table(shape->name) : std::nullopt;
+        if (stored && (!largest || stored->rows > largest->stream.rows)) largest = {table, *shape, std::move(*stored)};
+    }
+    return largest && subqueries.can_run_apart(*largest->table) ? largest : std::nullopt;
+}
+
+// The largest first. A table is among them only if no stream is large.
+std::vector<PushedStream> streams_of(const PushedStatement& statement, const SubqueryPlanner& subqueries,
+                                     const syntax::Select& select) {
     std::vector<PushedStream> streams;
     for (const syntax::Table* table : tables_of(select.from)) {
         const std::optional<TableShape>& shape = statement.names.source_of(*table).shape;
         if (!shape) continue;
         if (auto stream = statement.catalog.stream(shape->name)) streams.push_back({table, *shape, std::move(*stream)});
     }
+    if (std::ranges::all_of(streams, [](const PushedStream& each) { return each.stream.is_small; }))
+        if (std::optional<PushedStream> table = table_to_group(statement, subqueries, select))
+            streams.push_back(std::move(*table));
     std::ranges::stable_sort(streams, std::greater(), [](const PushedStream& each) { return each.stream.rows; });
     return streams;
 }
@@ -590,7 +706,7 @@ std::vector<PushedStream> streams_of(const PushedStatement& statement, const syn
 // Plans the whole join as one scan of its largest stream, if it can. The other streams get scans that the lookups read.
 bool push_join_down(const PushedStatement& statement, const SubqueryPlanner& subqueries, const ScannedSelect& select,
                     Pushdown& out, PlannedScans& planned) {
-    const std::vector<PushedStream> streams = streams_of(statement, select.select);
+    const std::vector<PushedStream> streams = streams_of(statement, subqueries, select.select);
     if (streams.empty() || streams[0].stream.is_small || out.scans.size() + streams.size() > pushed_scans_max)
         return false;
     const PushedStream& largest = streams[0];
@@ -603,6 +719,7 @@ bool push_join_down(const PushedStatement& statement, const SubqueryPlanner& sub
         scan.stream = each.shape.name;
         scan.name = concat(pushed_prefix, out.scans.size() + scans.size());
         scan.is_joined = &each != &largest;
+        scan.reads_table = each.stream.is_table;
         if (scan.is_joined) {
             PlannedScans own;
             if (each.stream.is_small ||
@@ -637,25 +754,30 @@ void push_select_down(const PushedStatement& statement, const SubqueryPlanner& s
         return;
     const bool is_nested = query.span.first > 0;
     bool may_group = true;  // only one table of a join can stand for several rows
-    for (const PushedStream& each : streams_of(statement, written)) {
+    for (const PushedStream& each : streams_of(statement, subqueries, written)) {
         const auto joins_on_member = [](const syntax::Expr& part) { return part.is(syntax::Op::member_value); };
-        const bool needs_key = each.table->on != nullptr && contains(*each.table->on, joins_on_member);
+        const bool is_table = each.stream.is_table && !is_source(each.shape);  // SQLite reads its rows sooner
+        const bool needs_key = !is_table && each.table->on != nullptr && contains(*each.table->on, joins_on_member);
         bool has_keys = false;
         for (const Mode mode : {Mode::groups, Mode::parts, Mode::rows}) {
             if (!select || out.scans.size() == pushed_scans_max || (each.stream.is_small && !needs_key)) break;
-            if (mode != Mode::rows && !may_group) continue;
+            if (mode == Mode::rows ? is_table && !filters_by_groups(statement, written) : !may_group) continue;
             PushedScan scan;
             scan.stream = each.shape.name;
             scan.name = concat(pushed_prefix, out.scans.size());
             scan.mode = mode;
             scan.is_joined = written.from.size() > 1;
+            scan.reads_table = each.stream.is_table;
             ScanPlanner planner(statement, *select, *each.table, each.shape, scan);
             if (!planner.plan(each.stream.key, is_nested, planned)) continue;
             if (const std::string why = mode == Mode::rows && may_group ? planner.why_not_grouped() : ""; !why.empty())
                 statement.catalog.note_slower(concat("the rows of ",
-                                                     is_source(each.shape) ? "a window" : each.shape.name,
+                                                     is_window_source(each.shape) ? "a window or an array"
+                                                     : is_source(each.shape)      ? "a UNION"
+                                                                                  : each.shape.name,
                                                      " are grouped after the scan, because ", why));
             has_keys = !scan.finds_by_key;
+            if (scan.keeps_first_order) out.keeps_order = false;  // once its groups spill
             planned.scans[each.table] = out.scans.size();
             out.scans.push_back(std::move(scan));
             break;
@@ -691,14 +813,32 @@ void drop_unread_stars(const syntax::Tree& tree, std::vector<Edit>& edits) {
 }
 
 // Returns why the statement cannot be pushed down, or an empty string if its tokens do not prevent that.
-std::string_view why_not_pushed(const std::vector<Token>& tokens) {
-    for (const Token& token : tokens) {
+std::string_view why_not_pushed(const syntax::Tree& tree) {
+    for (const Token& token : tree.tokens) {
         const std::string name = token.is_name() ? lower_ascii(token_value(token)) : "";
         if (token.is_word("indexed")) return "it has NOT INDEXED";
         if (token.is_word("explain") || name.starts_with(pushed_prefix)) return "it has a name that scans reserve";
         if (name == "rowid" || name == "_rowid_" || name == "oid") return "it has the name rowid or oid";
     }
-    return tokens.size() <= pushed_tokens_max ? "" : "it is too long";
+    return is_too_long(tree) ? "it is too long" : "";
+}
+
+// Keys are passed before lookups are read, so the conditions that
+// need them come last. So does each later one that could fail, because they may guard it.
+void postpone_looked_up(const PushedStatement& statement, PushedScan& scan) {
+    if (scan.lookups.empty() || scan.lookups[0].kind == PushedScan::Lookup::Kind::join) return;
+    const std::size_t columns = statement.catalog.find(scan.stream)->columns.size();
+    const auto is_looked_up = [&](std::size_t input) {
+        return input >= columns && scan.members[input - columns].lookup != PushedScan::none;
+    };
+    for (PushedScan::Condition& condition : std::exchange(scan.conditions, {})) {
+        const PushedScan::Term& term = scan.terms[condition.term];
+        const bool is_late = std::ranges::any_of(term.inputs, is_looked_up) ||
+                             (condition.general != PushedScan::none &&
+                              std::ranges::any_of(scan.terms[condition.general].inputs, is_looked_up)) ||
+                             (!scan.joined_conditions.empty() && term.kind != PushedScan::Term::Kind::input);
+        (is_late ? scan.joined_conditions : scan.conditions).push_back(std::move(condition));
+    }
 }
 
 std::optional<Pushdown> plan_scans(const std::string& sql, const syntax::Tree& tree, const syntax::Query& root,
@@ -706,7 +846,9 @@ std::optional<Pushdown> plan_scans(const std::string& sql, const syntax::Tree& t
     const QueryNames names(tree, root, catalog.find);
     PushedStatement statement{sql, tree, root, catalog, names};
     SubqueryPlanner subqueries(statement);
+    if (!subqueries.take_groups()) return std::nullopt;
     statement.constants = subqueries.take_constants();
+    statement.looked_up = subqueries.find_looked_up();
     subqueries.take_joined();
     std::map<std::size_t, const QueryNames::Scope*> in_text_order;
     for (const QueryNames::Scope& scope : names.scopes())
@@ -715,24 +857,38 @@ std::optional<Pushdown> plan_scans(const std::string& sql, const syntax::Tree& t
     PlannedScans planned;
     for (const auto& [first, scope] : in_text_order)
         push_select_down(statement, subqueries, *scope, out, planned);
+    for (const QueryNames::Scope& scope : names.scopes())
+        for (const syntax::Table* table : scope.from.tables)
+            if (const auto& shape = names.source_of(*table).shape;
+                shape && is_source(*shape) && !planned.scans.contains(table))
+                return std::nullopt;
+    for (PushedScan& scan : out.scans)
+        postpone_looked_up(statement, scan);
     if (!out.scans.empty()) plan_join_keys(statement, planned.scans, subqueries, out);
     drop_unread_stars(tree, planned.edits);
     add_equalities(statement, planned);
     out.subqueries = subqueries.finish(planned.edits);
     for (const auto& [scan, lookups] : planned.lookups)
         lookups.finish(out.scans[scan], planned.edits);
-    out.has_lookups = !planned.lookups.empty();
+    for (PushedScan& scan : out.scans) {
+        for (const auto& [node, subquery] : statement.looked_up)
+            for (PushedScan::Lookup& lookup : scan.lookups)
+                if (lookup.kind != PushedScan::Lookup::Kind::join && lookup.name == subquery.name)
+                    lookup.sql = subqueries.statement_of(*subquery.rows, planned.edits);
+        out.has_lookups = out.has_lookups || !scan.lookups.empty();
+    }
+    // Which index SQLite reads depends on the columns that it is asked for.
+    if (std::ranges::any_of(out.scans, &PushedScan::reads_table)) out.keeps_order = false;
     if (out.scans.empty() && out.subqueries.empty()) return std::nullopt;
     out.sql = apply_edits(sql, 0, sql.size(), planned.edits).sql;
     return out;
 }
 
-// nullopt: no scan computes a window.
-std::optional<Pushdown> plan_with_windows(const std::string& sql, const PushdownCatalog& catalog) {
-    const WindowScans windows = plan_window_scans(sql, catalog);
+// nullopt: there are no sources, or no scan can read one of them.
+std::optional<Pushdown> plan_with_sources(const WindowScans& windows, const PushdownCatalog& catalog) {
     if (windows.sources.empty()) return std::nullopt;
     const auto parsed = syntax::read_query(windows.sql, syntax::Grammar::sqlite);
-    if (!parsed || parsed.value().tokens.size() > pushed_tokens_max) return std::nullopt;
+    if (!parsed || is_too_long(parsed.value().tree)) return std::nullopt;
     std::optional<Pushdown> out =
         plan_scans(windows.sql, parsed.value().tree, *parsed.value().root, windows.catalog(catalog));
     if (!out) return std::nullopt;
@@ -749,22 +905,69 @@ std::optional<Pushdown> plan_statement(const std::string& sql, const syntax::Tre
                                        const PushdownCatalog& catalog) {
     // The columns of a source have no collations.
     if (!tree.windows.empty() && std::ranges::count(tree.exprs, syntax::Kind::collate, &syntax::Expr::kind) == 0)
-        if (std::optional<Pushdown> out = plan_with_windows(sql, catalog)) return out;
+        if (std::optional<Pushdown> out = plan_with_sources(plan_window_scans(sql, catalog), catalog)) return out;
+    if (unnests(tree) && keeps_element_marks(tree))
+        if (std::optional<Pushdown> out = plan_with_sources(plan_array_scans(sql, catalog), catalog)) return out;
     return plan_scans(sql, tree, root, catalog);
 }
 
-std::optional<Pushdown> plan_merged(const std::string& original, const PushdownCatalog& catalog) {
-    const std::optional<std::string> sql = merge_subqueries(original, catalog);
-    if (!sql) return std::nullopt;
-    const auto parsed = syntax::read_query(*sql, syntax::Grammar::sqlite);
-    CHECK(parsed);
-    if (!keeps_json_marks(parsed.value().tree, *parsed.value().root)) return std::nullopt;
-    std::optional<Pushdown> out = plan_statement(*sql, parsed.value().tree, *parsed.value().root, catalog);
+std::optional<Pushdown> plan_reshaped(const std::string& sql, const PushdownCatalog& catalog) {
+    const auto parsed = syntax::read_query(sql, syntax::Grammar::sqlite);
+    if (!parsed || !keeps_json_marks(parsed.value().tree, *parsed.value().root)) return std::nullopt;
+    std::optional<Pushdown> out = plan_statement(sql, parsed.value().tree, *parsed.value().root, catalog);
     if (out) out->is_merged = true;
     return out;
 }
 
+// Each step may let more subqueries be merged. If the last statement has no plan, earlier ones are tried.
+std::optional<Pushdown> plan_merged(const std::string& original, const PushdownCatalog& stored) {
+    UnionScans unions(stored);
+    const PushdownCatalog& catalog = unions.catalog();
+    std::vector<std::string> steps;
+    if (std::optional<std::string> merged = merge_subqueries(original, catalog)) steps.push_back(std::move(*merged));
+    const auto add = [&](const std::optional<std::string>& sql) {
+        if (!sql) return false;
+        if (catalog.notes != nullptr) catalog.notes->clear();
+        steps.push_back(merge_subqueries(*sql, catalog).value_or(*sql));
+        return true;
+    };
+    (void)add(group_subqueries(steps.empty() ? original : steps.back(), catalog));
+    while (add(unions.take_next(steps.empty() ? original : steps.back()))) {
+    }  // it takes only a few
+    for (; !steps.empty(); steps.pop_back()) {
+        std::optional<Pushdown> out = plan_reshaped(steps.back(), catalog);
+        if (!out) continue;
+        for (PushedScan& scan : out->scans)
+            unions.attach_branches(scan);
+        return out;
+    }
+    return std::nullopt;
+}
+
 }  // namespace
+
+bool is_too_long(const syntax::Tree& tree) {
+    std::size_t tokens = tree.tokens.size();
+    for (const syntax::Expr& list : tree.exprs)
+        for (std::size_t i = 1; list.kind == syntax::Kind::in_list && i < list.args.size(); ++i)
+            if (list.args[i]->span.last == list.args[i]->span.first + 1 && list.args[i]->kind != syntax::Kind::column)
+                tokens -= 2;
+    return tokens > pushed_tokens_max;
+}
+
+std::vector<const PushedScan*> PushedScan::with_those_below() const {
+    std::vector<const PushedScan*> all = {this};
+    for (std::size_t i = 0; i < all.size(); ++i)
+        for (const std::vector<PushedScan>* below : {&all[i]->source, &all[i]->branches})
+            for (const PushedScan& scan : *below)
+                all.push_back(&scan);
+    return all;
+}
+
+std::optional<PushdownCatalog::Stream> PushdownCatalog::stream_or_table(const std::string& name) const {
+    const std::optional<Stream> found = stream(name);
+    return found || !table ? found : table(name);
+}
 
 void PushdownCatalog::note_slower(std::string_view what) const {
     std::string note = concat("slower: ", what);
@@ -778,12 +981,14 @@ std::optional<Pushdown> push_down(const std::string& sql, const PushdownCatalog&
         catalog.note_slower(concat("the query does not use the fast scan, because ", why));
         return std::nullopt;
     };
-    if (const std::string_view why = why_not_pushed(parsed.value().tokens); !why.empty()) return refuse(why);
+    if (const std::string_view why = why_not_pushed(parsed.value().tree); !why.empty()) return refuse(why);
     const syntax::Tree& tree = parsed.value().tree;
     if (std::vector<Edit> numbers = number_parameters(tree); !numbers.empty()) {
         keep_names(tree, numbers);
         return push_down(apply_edits(sql, 0, sql.size(), numbers).sql, catalog);  // once: all have numbers then
     }
+    if (const std::optional<std::string> split = split_array_paths(sql, tree))
+        return push_down(*split, catalog);  // once: no such path is left
     if (!keeps_json_marks(tree, *parsed.value().root)) return refuse("it builds JSON from a computed JSON value");
     if (catalog.allows_merging && tree.selects.size() > 1)
         if (std::optional<Pushdown> out = plan_merged(sql, catalog)) return out;

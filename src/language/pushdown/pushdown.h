@@ -18,6 +18,8 @@
 //
 // Before any other step, subqueries that only select, filter and join are merged into the queries that read them
 // (detail/merged_subqueries.h).
+// Correlated aggregates become groups that are looked up by their keys (detail/grouped_subqueries.h), and the SELECTs
+// of a UNION, INTERSECT or EXCEPT become the branches of one scan (detail/union_scans.h).
 //
 // The tables of a join pass their keys to each other before SQLite starts, and scans leave out the rows that have no
 // partner (detail/join_keys.cc). Some subqueries run as statements of their own (detail/subqueries.cc).
@@ -25,11 +27,17 @@
 // A scan may read the rows of another scan, its source, in the place of the stream. That is how window functions are
 // computed, and how their results are filtered and grouped (detail/window_scans.h).
 //
+// A source may also have a row for each element of an array, in the place of json_each (detail/array_scans.cc).
+//
+// A large table or view is scanned for groups, windows and elements. SQLite reads its rows and applies its conditions,
+// so its indexes and the customer filter work as in any other query.
+//
 // Only what is known to keep the answer is moved. `NOT INDEXED` after any table's name turns all of it off.
 #pragma once
 
 #include "binder/rewrite.h"
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -78,11 +86,14 @@ struct PushedScan {
         }
     };
     // A joined table, which must have at most one row for each key. Without a partner its members are NULL.
+    // Or else a subquery, whose only member is its result. Its keys need no conversion, and may repeat.
     struct Lookup {
+        enum class Kind : std::uint8_t { join, value, exists, in, not_in };
         std::string name;                    // for people
         std::vector<std::size_t> keys = {};  // terms, which read only earlier lookups
         std::string sql = {};                // gives its keys, and then its members
         std::string types_sql = {};          // has the declared types of those, and reads no table of the Pushdown
+        Kind kind = Kind::join;
     };
     // A deterministic expression over inputs. SQLite can evaluate every one; the kind says where that is not needed.
     struct Term {
@@ -120,6 +131,13 @@ struct PushedScan {
             square_root,
             logarithm,
             group_key,
+            json_value,  // ->>, with a constant as its second operand
+            json_part,   // ->, in the same way
+            json_document,
+            json_length,
+            json_text,  // json()
+            call,       // of `function` (store/native_calls.h). The operands after the first are its constant arguments
+            in_list,    // its operand is among the rows of `list`
         };
         Kind kind = Kind::other;
         std::string sql;  // over a table of all inputs
@@ -131,6 +149,8 @@ struct PushedScan {
         unsigned orders = 0;                     // as in Condition
         // grain_ms is valid only for the inputs from the first to the last.
         std::int64_t grain_first = INT64_MIN, grain_last = INT64_MAX;
+        std::string function = {};
+        std::string list = {};  // SQL
     };
     struct Condition {
         enum class Kind : std::uint8_t { is_present, compares, is_like };
@@ -239,8 +259,9 @@ struct PushedScan {
     std::string stream;
     std::string name;  // of the table that the statement reads in its place
     Mode mode = Mode::rows;
-    bool is_joined = false;     // its rows may be asked for again and again
-    bool finds_by_key = false;  // it has no conditions and members, and leaves look-ups by the key to the stream
+    bool is_joined = false;          // its rows may be asked for again and again
+    bool finds_by_key = false;       // it has no conditions and members, and leaves look-ups by the key to the stream
+    bool keeps_first_order = false;  // its groups come in the order of their first rows, if they fit into memory
     std::vector<std::size_t> join_keys;  // outputs that are hidden NUMERIC columns, for a join's hash table
     std::vector<Member> members;
     std::vector<Term> terms;
@@ -251,13 +272,25 @@ struct PushedScan {
     std::vector<Condition> joined_conditions;  // those that read lookups
     std::int64_t lookups_pay_from = 0;         // if fewer rows pass `conditions`, SQLite joins them sooner
 
+    // `stream` is a table or a view. No such scan has JSON members, and its rows have no lasting numbers.
+    bool reads_table = false;
+    std::string where;  // SQL, which takes the place of `conditions` in the scan that reads the table itself
+
     std::vector<PushedScan> source;  // at most one. Its outputs are the inputs of this scan, members included
-    // Only of a source:
+    // It reads the rows of these one after the other, in the place of a stream. Their outputs are its inputs too.
+    std::vector<PushedScan> branches;
+    // Only of a source or a branch:
     std::vector<Window> windows;    // in the order in which they sort
     std::size_t columns = 0;        // the inputs before its members
     std::size_t shown_outputs = 0;  // the others are hidden columns
+    // A term. The source has a row for each of its elements, and the first outputs behind `columns` are
+    // element_columns.
+    std::size_t array = none;
+    bool keeps_empty_arrays = false;  // as LEFT JOIN does
+    static constexpr std::array<std::string_view, 4> element_columns = {"key", "value", "type", "atom"};
 
-    const PushedScan& of_stream() const { return source.empty() ? *this : source[0].of_stream(); }
+    bool reads_stream() const { return source.empty() && branches.empty(); }
+    std::vector<const PushedScan*> with_those_below() const;  // itself, and its source and branches at any depth
     // Returns the source's term with the same values, if a condition on it keeps or drops whole partitions of all its
     // windows. Otherwise none.
     std::size_t term_in_source(std::size_t term) const;
@@ -301,8 +334,8 @@ struct Pushdown {
     bool keeps_order = true;       // its rows come in the order in which the original's do
     bool misses_join_key = false;  // it joins a stream on an expression for which the stream has no column
     bool has_lookups = false;      // if it fails, the plan without lookups is the next to try
-    // Subqueries were merged. If this plan fails or warns about a value, the unmerged plan is run to find the
-    // statement's real errors and warnings.
+    // Subqueries were merged, grouped or made branches. If this plan fails or warns about a value, the unmerged plan is
+    // run to find the statement's real errors and warnings.
     bool is_merged = false;
 };
 
@@ -311,6 +344,7 @@ struct PushdownCatalog {
         std::int64_t rows = 0;
         std::vector<int> key;   // columns by which events are looked up without a scan
         bool is_small = false;  // not worth a scan, except for the key of a join
+        bool is_table = false;  // or a view. Then `key` has the first column of each index, and any of them finds rows
     };
     std::function<const TableShape*(std::string_view name)> find;
     std::function<std::optional<Stream>(const std::string& name)> stream;  // nullopt: no stream
@@ -320,7 +354,10 @@ struct PushdownCatalog {
     bool allows_lookups = true;
     bool allows_merging = true;
     std::vector<std::string>* notes = nullptr;  // for EXPLAIN: where the statement leaves the fast scan, and why
+    // May be empty. nullopt: it is no table or view that is worth a scan.
+    std::function<std::optional<Stream>(const std::string& name)> table = {};
 
+    std::optional<Stream> stream_or_table(const std::string& name) const;
     void note_slower(std::string_view what) const;
 };
 

@@ -4,6 +4,8 @@
 #include "base/text.h"
 #include "binder/doubts.h"
 #include "binder/tokens.h"
+#include "binder/zones.h"
+#include "sql/window_query.h"
 #include "syntax/parser.h"
 
 #include <algorithm>
@@ -14,17 +16,21 @@ namespace weir::sql {
 namespace {
 
 // Returns false if the text is no query.
-bool add_doubts_of(const std::string& query, int semantics, const FindShape& find, FlowDoubts& all) {
+bool add_doubts_of(const std::string& query, int semantics, const FindShape& find, FlowDoubts& all,
+                   const std::string& zone_of_windows = {}) {
     const auto parsed = syntax::read_query(query, syntax::Grammar::weir);
     if (!parsed) return false;
+    const syntax::Tree& tree = parsed.value().tree;
+    const int rules = semantics == 0 ? semantics_newest : std::max(semantics, since::exact_types);
     const RewrittenQuery bound =
-        binder::flow_as_query(parsed.value().tree, *parsed.value().root, find,
-                              semantics == 0 ? semantics_newest : std::max(semantics, since::exact_types));
+        zone_of_windows.empty() ? binder::flow_as_query(tree, *parsed.value().root, find, rules)
+                                : binder::zoned_flow_as_query(tree, *parsed.value().root, find, rules, zone_of_windows);
     add_all(all.warnings, bound.warnings);
     for (const std::string& result : bound.old_results)
         if (std::ranges::count(all.old_results, result) == 0) all.old_results.push_back(result);
     all.members.insert(all.members.end(), bound.members.begin(), bound.members.end());
     all.ordered_texts.insert(all.ordered_texts.end(), bound.ordered_texts.begin(), bound.ordered_texts.end());
+    all.sampled.insert(all.sampled.end(), bound.sampled.begin(), bound.sampled.end());
     return true;
 }
 
@@ -42,10 +48,12 @@ std::string select_as_query(const FlowQuery& select) {
 FlowDoubts flow_doubts(const Statement& statement, const FindShape& find) {
     FlowDoubts all;
     if (const auto* view = std::get_if<CreateView>(&statement); view != nullptr && !view->is_refreshed()) {
-        if (add_doubts_of(view->query.sql, view->semantics, find, all)) return all;
+        if (add_doubts_of(view->window.zone.empty() ? view->query.sql : query_without_window_zone(*view),
+                          view->semantics, find, all, view->window.zone))
+            return all;
         // The canonical text lacks what only views can say, such as FOR SYSTEM_TIME.
         if (const Result<CreateView> plain = stored_view(canonical(*view)))
-            add_doubts_of(plain.value().query.sql, view->semantics, find, all);
+            add_doubts_of(plain.value().query.sql, view->semantics, find, all, view->window.zone);
     }
     const auto* stream = std::get_if<CreateStream>(&statement);
     if (stream == nullptr) return all;

@@ -15,6 +15,7 @@ struct FlowDoubts {
     Warnings warnings = {};
     std::vector<Member> members = {}, ordered_texts = {};
     std::vector<std::string> old_results = {};
+    std::vector<SampledUse> sampled = {};
 };
 
 // Takes a statement as it was sent or as it is stored. Only the CREATE of a stream, a table or a view has doubts. Those

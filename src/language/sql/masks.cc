@@ -1,6 +1,7 @@
 // MASK: its syntax, which columns a mask may cover, and how ALTER changes the list.
 #include "sql/masks.h"
 
+#include "base/ascii.h"
 #include "base/check.h"
 #include "base/text.h"
 #include "binder/tokens.h"
@@ -52,6 +53,48 @@ const Mask* mask_in_effect(const std::vector<Mask>& masks, const Mask& wanted) {
         if (mask.path.size() <= size_max && overlaps(mask, wanted.path)) found = &mask;
     }
     return found;
+}
+
+bool reaches_a_column(const Mask& mask, const record::Schema& schema) {
+    return std::ranges::any_of(schema.columns, [&mask](const record::Column& column) {
+        return std::ranges::any_of(column.paths(), [&mask](const record::ColumnPath& path) {
+            return !path.steps.empty() && overlaps(mask, path.steps);
+        });
+    });
+}
+
+// Short names such as ip and id, and numbered ones such as phone2, differ by one character on purpose.
+bool is_misspelling(std::string_view a, std::string_view b) {
+    constexpr std::size_t bytes_min = 5, bytes_max = 64;
+    const std::size_t bytes = std::max(a.size(), b.size());
+    return bytes >= bytes_min && bytes <= bytes_max && std::ranges::none_of(a, is_digit) &&
+           std::ranges::none_of(b, is_digit) && edit_distance(lower_ascii(a), lower_ascii(b)) == 1;
+}
+
+// Whether the mask would overlap `path` if one misspelt name were corrected.
+bool is_misspelt_path(Mask mask, const std::vector<record::PathStep>& path) {
+    for (std::size_t s = 0; s < std::min(mask.path.size(), path.size()); ++s) {
+        if (!is_misspelling(mask.path[s].name, path[s].name)) continue;
+        mask.path[s].name = path[s].name;
+        return overlaps(mask, path);
+    }
+    return false;
+}
+
+// Refuses a mask whose member no column reads, if an unmasked column reads a member of nearly the same path.
+Status check_spelling(const Mask& mask, const record::Schema& schema) {
+    if (reaches_a_column(mask, schema)) return {};
+    for (const record::Column& column : schema.columns)
+        if (column.source == record::ColumnSource::value && is_misspelt_path(mask, column.path) &&
+            !is_masked(schema.masks, column))
+            return make_error(Errc::invalid_argument, "MASK ", quote_string(mask.path_text), " reaches no column, and ",
+                              quote_string(column.path_text),
+                              " would be stored in clear text. If the path is misspelt, correct it. If events have "
+                              "both members, first add ",
+                              mask.path.size() == 1
+                                  ? concat("the column ", quoted_if_needed(mask.path[0].name), " TEXT")
+                                  : "a column that reads the masked one");
+    return {};
 }
 
 bool is_key_column(const CreateStream& stream, std::size_t c) {
@@ -306,17 +349,14 @@ std::vector<Mask> missing_masks(const std::vector<Mask>& from, const std::vector
 
 Status check_masks_reach_columns(const std::vector<Mask>& before, const record::Schema& schema) {
     for (const Mask& mask : schema.masks) {
+        if (has_mask_at(before, mask.path)) continue;
         const int index = schema.column(mask.path[0].name);
-        if (index < 0 || has_mask_at(before, mask.path)) continue;
+        if (index < 0 || mask.path.size() > 1) TRY(check_spelling(mask, schema));
+        if (index < 0) continue;
         const record::Column& column = schema.columns[static_cast<std::size_t>(index)];
         if (column.source != record::ColumnSource::value || column.path.empty() || is_masked(schema.masks, column))
             continue;
-        const auto is_reached = [&mask](const record::Column& other) {
-            return std::ranges::any_of(other.paths(), [&mask](const record::ColumnPath& path) {
-                return !path.steps.empty() && overlaps(mask, path.steps);
-            });
-        };
-        if (std::ranges::any_of(schema.columns, is_reached) || same_word(column.path[0].name, column.name)) continue;
+        if (reaches_a_column(mask, schema) || same_word(column.path[0].name, column.name)) continue;
         const Mask meant = moved_mask(mask, member_path(column.name), {column.path, column.path_text});
         return make_error(Errc::invalid_argument, "MASK ", quote_string(mask.path_text), " does not reach column ",
                           column.name, ", which reads ", quote_string(column.path_text),

@@ -14,6 +14,9 @@ namespace weir::sql {
 // As parse(), and it also checks the syntax of the statement's query or condition, which parse() leaves to its run.
 Result<Statement> parse_whole(std::string_view text);
 
+// `weir definitions` puts it before a statement, so that the PostgreSQL port does not give that its own meaning.
+inline constexpr std::string_view own_dialect_mark = "/* Weirhouse SQL */";
+
 // A statement of a script, without its ';' and without the comments around it.
 struct ScriptStatement {
     std::string_view text;

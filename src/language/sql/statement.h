@@ -5,6 +5,7 @@
 #include "base/result.h"
 #include "sql/change_statements.h"
 #include "sql/connector_statements.h"
+#include "sql/index_statements.h"
 #include "sql/saved_statements.h"
 #include "sql/stream_statements.h"
 #include "sql/view_statements.h"
@@ -53,9 +54,10 @@ struct ExplainEvents {
     std::int64_t limit = 5;
 };
 
-using Statement = std::variant<CreateStream, CreateView, AlterStream, Insert, DropObject, FlushView, Show, Select,
-                               CancelQuery, CreatePlainView, DeleteRows, ChangeConnector, ChangeAlert, RebuildView,
-                               AlterView, Update, ChangeSaved, RefreshView, ExplainEvents, ChangeOmissions>;
+using Statement =
+    std::variant<CreateStream, CreateView, AlterStream, Insert, DropObject, FlushView, Show, Select, CancelQuery,
+                 CreatePlainView, DeleteRows, ChangeConnector, ChangeAlert, RebuildView, AlterView, Update, ChangeSaved,
+                 RefreshView, ExplainEvents, ChangeOmissions, CreateIndex, DropIndex>;
 
 // One statement, a trailing ';' allowed. Errors: invalid_argument with position and what was expected; unsupported for
 // statements that are understood and not built, named.

@@ -1,12 +1,20 @@
 #include "sql/view_shape.h"
 
+#include "base/text.h"
 #include "binder/binder.h"
 #include "binder/rewrite.h"
+#include "binder/tokens.h"
+#include "binder/zones.h"
 #include "record/time.h"
+#include "sql/flow.h"
+#include "sql/flow_buckets.h"
 #include "sql/flow_expressions.h"
+#include "sql/origin.h"
 #include "sql/row_plan.h"
+#include "sql/window_query.h"
 #include "syntax/parser.h"
 
+#include <algorithm>
 #include <cstdint>
 #include <string>
 #include <vector>
@@ -29,7 +37,58 @@ TimeBucket bucket_of_window(const ViewWindow& window, bool is_start, bool has_ev
     return window.in_months || window.slide % calendar_day_ms == 0 ? TimeBucket{"1d", zone} : TimeBucket();
 }
 
+// A flow from the PostgreSQL port says which columns have no time zone. For any other, its SELECT does.
+void mark_wall_clocks(std::vector<TimeBucket>& buckets, const TableShape& shape, const std::string& origin,
+                      const std::string& select, const FindShape& find) {
+    const Origin stated = Origin::of(origin);
+    const std::vector<TimeBucket> bound = origin.empty() ? buckets_of_query(select, find) : std::vector<TimeBucket>();
+    for (std::size_t c = 0; c < shape.columns.size(); ++c) {
+        const std::string& name = shape.columns[c].first;
+        const bool is_local = origin.empty() ? c < bound.size() && bound[c].zone == wall_clock_zone
+                                             : stated.type_of(name) == OriginType::timestamp;
+        if (is_local && name != shape.event_time) {
+            buckets.resize(std::max(buckets.size(), c + 1));
+            buckets[c].zone = wall_clock_zone;
+        } else if (!origin.empty() && c < buckets.size() && buckets[c].zone == wall_clock_zone) {
+            buckets[c] = {};
+        }
+    }
+}
+
 }  // namespace
+
+std::string query_without_window_zone(const CreateView& view) {
+    if (view.window.zone.empty() && !view.window.offset_ms) return view.query.sql;
+    CreateView plain = view;
+    plain.window.zone.clear();
+    plain.window.offset_ms.reset();
+    const Result<CreateView> stored = stored_view(canonical(plain));
+    return stored ? stored.value().query.sql : view.query.sql;
+}
+
+std::vector<TimeBucket> flow_buckets(const CreateView& view, bool has_event_days, const FindShape& find) {
+    std::vector<TimeBucket> buckets = view_buckets(view, has_event_days, find);
+    TableShape shape = view.is_row_view ? view_shape(view, {}) : TableShape();
+    for (std::size_t c = 0; !view.is_row_view && c < view.items.size(); ++c)
+        shape.columns.emplace_back(view.items[c].name, "");
+    mark_wall_clocks(buckets, shape, view.origin, query_without_window_zone(view), find);
+    return buckets;
+}
+
+std::vector<TimeBucket> flow_buckets(const CreateStream& derived, const TableShape& shape, const FindShape& find) {
+    std::vector<TimeBucket> buckets = shape.buckets;
+    if (!derived.query || derived.query->is_from_topic || derived.query->is_changes) return buckets;
+    const FlowQuery& select = *derived.query;
+    std::vector<std::string> items;
+    items.reserve(select.items.size());
+    for (const FlowItem& item : select.items)
+        items.push_back(item.is_star ? "*" : item.value.sql + "\n");
+    mark_wall_clocks(buckets, shape, derived.origin,
+                     concat("SELECT ", join_with(items, ", "), " FROM ", quoted_name(select.stream),
+                            joins_text(select.alias, select.joins)),
+                     find);
+    return buckets;
+}
 
 TableShape view_shape(const CreateView& view, const record::Schema& schema) {
     TableShape shape;

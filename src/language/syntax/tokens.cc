@@ -267,6 +267,11 @@ std::vector<Token> names_in(std::string_view text) {
     return tokens_that(text, [](const Token& token) { return token.is_name(); });
 }
 
+bool has_operator(std::string_view text, std::string_view op_text) {
+    const std::vector<Token> found = tokens_that(text, [](const Token& token) { return token.kind == TokenKind::op; });
+    return std::ranges::count(found, op_text, &Token::text) > 0;
+}
+
 std::vector<Token> parameters_in(std::string_view text) {
     const auto is_parameter = [](const Token& token) { return token.kind == TokenKind::parameter; };
     if (text.find('[') == std::string_view::npos) return tokens_that(text, is_parameter);

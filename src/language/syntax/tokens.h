@@ -74,6 +74,7 @@ std::string_view first_word(std::string_view text);      // the first token as w
 std::optional<Token> only_token(std::string_view text);  // nothing: there are several, or none
 std::vector<Token> names_in(std::string_view text);      // quoted names and all words, so also keywords
 std::vector<Token> parameters_in(std::string_view text);
+bool has_operator(std::string_view text, std::string_view op_text);
 
 // A name without its quotes, a string without its quotes; other tokens as written.
 std::string token_value(const Token& token);

@@ -379,6 +379,7 @@ constexpr Function all[] = {
     {"weir_number", of(value), to_numeric},
     {"weir_histogram_percentile", many(6, of(number, number, value)), to_real, never, "", "", aggregate},
     {"weir_group_key", of(value), to_any, since_12},
+    {"weir_one_spelling", of(value, value), to_any, never},
     {"weir_random", of(), to_real, chance},
     {"weir_remainder", of(value, value), to_numeric, since_12},
     {"weir_truth", of(value), to_any, since_12},

@@ -36,6 +36,7 @@ constexpr auto refused_doubts = std::to_array<RefusedDoubt>({
     {WarningCode::unmatched_key, SqlUse::definition, Reason::mismatched_types},
 
     {WarningCode::bare_number, SqlUse::change, Reason::mismatched_types},
+    {WarningCode::changed_meaning, SqlUse::change, Reason::none},
     {WarningCode::outdated_view, SqlUse::change, Reason::none},
     {WarningCode::unknown_partner, SqlUse::change, Reason::none},
     {WarningCode::unreadable_value, SqlUse::change, Reason::invalid_value},

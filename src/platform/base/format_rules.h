@@ -12,6 +12,7 @@ namespace weir::since {
 constexpr Format sink_folders = Format::v11;              // a sink's PARTITION BY
 constexpr Format source_encoding_and_each = Format::v11;  // these two clauses of a source of files
 constexpr Format sinks_follow_tombstones = Format::v11;   // with KEY. Before, only with DELETE ON TOMBSTONE
+constexpr Format sinks_refuse_losses = Format::v11;       // of columns and places; before, they only warned
 
 // Format 11: customers.
 constexpr Format customer_consents = Format::v11;  // KEY UNIQUE ACROSS CUSTOMERS and IGNORING
@@ -48,6 +49,14 @@ constexpr Format sent_doubt_rules = Format::v11;  // a query for another shard s
 constexpr Format retractions = Format::v11;
 // log::DefineStream can rebuild a chain; journals begin again; views remember that DELETE has removed their groups.
 constexpr Format chain_rebuilds = Format::v11;
+// The rows that KEEP removes are held for the sinks of their view, and DELETE ... REBUILD corrects them.
+constexpr Format held_rows = Format::v11;
+// A table's DELETE by whole keys is one entry, and a later round erases their history.
+constexpr Format erasure_rounds = Format::v11;
+
+// Format 11: indexes.
+constexpr Format indexes = Format::v11;  // of CREATE INDEX
+
 // Format 11: limits.
 constexpr Format stops_for_disk = Format::v11;  // the entry StopFlow
 constexpr Format long_patterns = Format::v11;   // all flows have the limits of queries on patterns and on lpad()

@@ -17,6 +17,7 @@
 #include <list>
 #include <netinet/tcp.h>
 #include <sys/ioctl.h>
+#include <sys/sendfile.h>
 #include <sys/socket.h>
 #include <unordered_map>
 #include <utility>
@@ -31,6 +32,7 @@ constexpr std::int64_t upload_silence_us_max = 10'000'000, upload_us_max = 300'0
 constexpr unsigned keepalive_s = 60;  // clients may be silent for days, so only this finds those that have vanished
 constexpr int datagrams_a_turn = 32;
 constexpr std::size_t joined_bytes_max = 64 * limits::kib;  // a larger piece of write_owned() gets a write of its own
+constexpr std::size_t waiting_file_bytes = 4 * limits::kib;
 
 struct Port {
     std::size_t index = 0;
@@ -50,7 +52,8 @@ struct Output {
     std::string bytes = {};
     std::size_t taken = 0;  // by the socket, before they were queued
     bool is_of_send = false;
-    bool is_large = false;  // nothing is appended to it
+    bool is_large = false;   // nothing is appended to it
+    os::FilePart part = {};  // instead of `bytes`
 };
 
 // What the loop shares with its connections.
@@ -97,7 +100,7 @@ class UvConnection final : public Connection {
     std::size_t unsent_bytes() const override {
         std::size_t bytes = 0;
         for (const Output& output : queue_)
-            bytes += output.bytes.size();
+            bytes += output.bytes.size() + output.part.bytes;
         return bytes;
     }
     std::size_t untaken_bytes() const override {
@@ -123,6 +126,12 @@ class UvConnection final : public Connection {
             return recycle(std::move(bytes));
         }
         queue_.push_back({.bytes = std::move(bytes), .is_large = is_large});
+        flush();
+    }
+    void write_file(os::FilePart part) override {
+        if (!is_open() || part.bytes == 0) return;
+        if (tls_ || part.file->descriptor() < 0) return Connection::write_file(std::move(part));
+        queue_.push_back({.is_large = true, .part = std::move(part)});
         flush();
     }
     Sent send(std::string&& bytes) override;
@@ -190,6 +199,7 @@ class UvConnection final : public Connection {
         if (sent >= 0) return static_cast<int>(sent);
         return errno == EINTR || errno == ENOBUFS ? UV_EAGAIN : uv_translate_sys_error(errno);
     }
+    Status send_first_file();
     void flush();
     void on_written(int status);
 
@@ -448,10 +458,26 @@ Sent UvConnection::send(std::string&& bytes) {
     return can_write_ ? Sent::queued : Sent::ended;
 }
 
+// libuv cannot wait for a socket without bytes to write. So if the socket is full, a few of them come before the rest.
+// Their write also meets any error of the socket again.
+Status UvConnection::send_first_file() {
+    os::FilePart& part = queue_.front().part;
+    auto offset = static_cast<off_t>(part.offset);
+    const ssize_t result = ::sendfile(socket(), part.file->descriptor(), &offset, part.bytes);
+    const auto sent = static_cast<std::size_t>(std::max<ssize_t>(result, 0));
+    const os::FilePart next{part.file, part.offset + sent, std::min(part.bytes - sent, waiting_file_bytes)};
+    part.offset += sent + next.bytes;
+    part.bytes -= sent + next.bytes;
+    if (part.bytes == 0) queue_.pop_front();
+    return next.bytes == 0 ? Status() : next.append_to(queue_.emplace_front(Output{.is_large = true}).bytes);
+}
+
 void UvConnection::flush() {
     if (state_ == State::closed) return;
     if (tls_ && state_ != State::handshake) queue(tls_->take_output());
     if (is_writing_) return;
+    while (can_write_ && !queue_.empty() && queue_.front().part.bytes > 0)
+        if (!send_first_file()) return close();
     if (can_write_ && !queue_.empty()) {
         Output& first = queue_.front();
         const uv_buf_t all =
@@ -647,6 +673,11 @@ void UvLoop::end_run() {
 }
 
 }  // namespace
+
+void Connection::write_file(os::FilePart part) {  // NOLINT(performance-unnecessary-value-param): overriders keep it
+    std::string bytes;
+    part.append_to(bytes) ? write_owned(std::move(bytes)) : close();
+}
 
 Result<std::unique_ptr<Loop>> Loop::open(Options options, Protocol& protocol, Clock& clock) {
     auto loop = std::make_unique<UvLoop>(std::move(options), protocol, clock);

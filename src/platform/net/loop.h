@@ -13,6 +13,7 @@
 #include "net/socket.h"
 #include "os/address.h"
 #include "os/buffer_pool.h"
+#include "os/disk.h"
 #include "tls/context.h"
 
 #include <cstddef>
@@ -59,6 +60,9 @@ class Connection {
     // Queues without a limit: the protocol bounds it by unsent_bytes(). Dropped if the client has gone.
     virtual void write(std::string_view bytes) = 0;
     virtual void write_owned(std::string&& bytes) = 0;  // the same, but large pieces are not copied
+    // The same for a part of a file, which goes from the page cache to a plain socket without a copy. If it cannot be
+    // read, the connection is closed.
+    virtual void write_file(os::FilePart part);
     // For a protocol that accounts for each write. If the socket takes all at once, that costs no allocation and no
     // call of the protocol. Otherwise `bytes` wait without a copy.
     virtual Sent send(std::string&& bytes) = 0;

@@ -86,4 +86,14 @@ Status write_with_pauses(File& file, std::uint64_t offset, std::span<const std::
     return turn.empty() ? Status() : write();
 }
 
+Status FilePart::append_to(std::string& out) const {
+    if (bytes == 0) return {};
+    const std::size_t before = out.size();
+    out.resize(before + bytes);
+    const Result<std::size_t> read = file->read_at(offset, std::span(out).subspan(before));
+    if (read && read.value() == bytes) return {};
+    out.resize(before);
+    return read ? Error{Errc::io, "a file became shorter while it was being read"} : read.error();
+}
+
 }  // namespace weir::os

@@ -43,6 +43,18 @@ class File {
     // The same: many files of this one's disk are about to be synced one by one, which one pass over all of them makes
     // cheap. It writes what others have unwritten there, too.
     virtual void before_many_syncs() {}
+    // For the kernel to read from. -1: read_at() gives other bytes than the kernel has.
+    virtual int descriptor() const { return -1; }
+};
+
+// Bytes of an open file that do not change any more.
+struct FilePart {
+    std::shared_ptr<File> file = nullptr;
+    std::uint64_t offset = 0;
+    std::size_t bytes = 0;
+
+    // Errors: io.
+    Status append_to(std::string& out) const;
 };
 
 enum class OpenMode : std::uint8_t {

@@ -58,6 +58,8 @@ class RealFile final : public File {
     RealFile& operator=(const RealFile&) = delete;
     ~RealFile() override { ::close(fd_); }
 
+    int descriptor() const override { return fd_; }
+
     Result<std::size_t> read_at(std::uint64_t offset, std::span<char> out) override {
         std::size_t done = 0;
         while (done < out.size()) {

@@ -144,7 +144,10 @@ std::size_t Loop::drive(Connection& c, std::string_view bytes) {
         }
         if (c.state == ConnectionState::body && c.open && c.guest == nullptr &&
             !c.open->hold(c.parser->body_memory())) {
-            const char* why = "too many webhooks are arriving at once; nothing was stored, send it again later";
+            const std::string why =
+                concat("too many webhooks are arriving at once: the limit is ", OpenBodies::bytes_max / limits::mib,
+                       " MiB, and ", OpenBodies::sender_bytes_max / limits::mib,
+                       " MiB from one address; nothing was stored, send it again later");
             fail(c, problem_of({Errc::overloaded, why}), Refusal::body_memory);
             break;
         }

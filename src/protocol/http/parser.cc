@@ -179,11 +179,11 @@ Problem bad_request(std::string detail) {
     return {400, "bad_request", std::move(detail)};
 }
 
-Problem problem_of_beast(const beast::error_code& ec) {
+Problem problem_of_beast(const beast::error_code& ec, const Body& body) {
     if (ec == bhttp::error::header_limit)
         return {431, "header_too_large", "the request's headers are larger than 64 KiB"};
     if (ec == bhttp::error::body_limit || ec == bhttp::error::buffer_overflow)
-        return {413, errc_name(Errc::too_large), "the request's body is too large for this route; split it"};
+        return {413, errc_name(Errc::too_large), concat("the body is larger than ", body.size_max, " bytes; split it")};
     return bad_request("not a valid HTTP/1.1 request: " + ec.message());
 }
 
@@ -347,7 +347,7 @@ RequestParser::Put RequestParser::put(std::string_view bytes) {
         if (!s.head_done && !s.scan(bytes.substr(0, n)))
             s.fail(bad_request("the headers contain a folded line, a NUL, or a CR or LF on its own"));
         else if (ec && ec != bhttp::error::need_more)
-            s.fail(problem_of_beast(ec));
+            s.fail(problem_of_beast(ec, s.beast->body));
         // Beast has read the whole head by then. These fields choose the protocol in which the 413 is worded.
         if (!s.head_done && ec == bhttp::error::body_limit) {
             s.head.method = s.text.method();
@@ -374,7 +374,7 @@ RequestParser::Put RequestParser::put(std::string_view bytes) {
             // Between data, what is left is a head, a chunk's line or trailers: none may be longer than a head.
             if (bytes.size() > limits::header_bytes_max) {
                 s.fail(s.head_done ? bad_request("a chunk's line is longer than 64 KiB")
-                                   : problem_of_beast(make_error_code(bhttp::error::header_limit)));
+                                   : problem_of_beast(make_error_code(bhttp::error::header_limit), s.beast->body));
                 break;
             }
             return out;

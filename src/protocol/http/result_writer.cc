@@ -5,6 +5,7 @@
 #include "base/json_text.h"
 #include "base/limits.h"
 #include "base/number_text.h"
+#include "binder/zones.h"
 #include "record/json.h"
 #include "record/json_syntax.h"
 #include "record/subtypes.h"
@@ -167,12 +168,17 @@ void append_columns(std::string& out, const std::vector<query::QueryColumn>& col
         if (is_decimal(column.type))
             append_object(out, {{"name", column.name}, {"type", "REAL"}, {"declared", column.type}});
         else if (column.type == record::microseconds_type)
-            append_object(out, {{"name", column.name}, {"type", "TIMESTAMP"}, {"declared", column.type}});
+            append_object(out, {{"name", column.name},
+                                {"type", "TIMESTAMP"},
+                                {"declared", column.type},
+                                JsonMember("local", true).only_if(column.bucket.zone == sql::wall_clock_zone)});
         else
             append_object(out, {{"name", column.name},
                                 {"type", column.type},
                                 JsonMember("bucket", column.bucket.size).only_if(!column.bucket.size.empty()),
-                                JsonMember("time_zone", column.bucket.zone).only_if(!column.bucket.zone.empty())});
+                                JsonMember("time_zone", column.bucket.zone)
+                                    .only_if(!column.bucket.zone.empty() && column.bucket.zone != sql::wall_clock_zone),
+                                JsonMember("local", true).only_if(column.bucket.zone == sql::wall_clock_zone)});
     }
     out += ']';
 }

@@ -2,6 +2,7 @@
 
 #include "auth/activity.h"
 #include "base/limits.h"
+#include "catalog/schema_faults.h"
 #include "catalog/wrong_results.h"
 #include "http/detail/read_wait.h"
 #include "http/detail/result_writer.h"
@@ -60,14 +61,13 @@ std::optional<Answer> ShortSql::charge(const Call& call, Result<Answer> answer) 
 }
 
 Result<Answer> ShortSql::read(const Call& call) {
-    if (call.caller.streams.is_limited()) return for_a_worker();  // only workers know scopes
     const auto parameters = parse_query(call.query);
     if (!parameters) return for_a_worker();
     auto parsed = read_sql_request(call.content_type, call.body, parameters.value());
     if (!parsed) return for_a_worker();
     SqlRequest& request = parsed.value();
     if (request.format == ResultFormat::parquet || !request.time_zone.empty() || !request.binding.empty() ||
-        !request.customers.empty() || request.named)
+        request.named)
         return for_a_worker();
     // A key that asks for more than it may is refused where other statements are.
     if (request.timeout_ms > limits::sql_timeout_ms_default && call.caller.role != auth::Role::admin)
@@ -85,7 +85,7 @@ Result<Answer> ShortSql::read(const Call& call) {
 Result<Answer> ShortSql::read(const Call& call, const BoundQuery& query) {
     // A page names one view, so this is all that the scope can hide.
     const auto visible = catalog::within(parts_.catalog.snapshot(), call.caller.streams.without_customers());
-    if (visible->views.find(query.endpoint->page_table) == nullptr) return for_a_worker();
+    if (visible->source(query.endpoint->page_table) == nullptr) return for_a_worker();
     SqlRequest request;
     request.statement = query.endpoint->sql;
     request.parameters = query.values;
@@ -97,14 +97,19 @@ Result<Answer> ShortSql::read(const Call& call, const BoundQuery& query) {
 }
 
 Result<query::QuerySummary> ShortSql::read_page(const Call& call, SqlRequest request, TextSink& sink) {
-    if (call.caller.lacks_customer()) return for_a_worker();  // only statements refuse that
+    Result<sql::StreamScope> scope = scope_for(call.caller.streams, request.customers);
+    // Only statements refuse these.
+    if (!scope || (call.caller.is_per_customer && !scope.value().has_customers())) return for_a_worker();
     if (parts_.activity != nullptr && parts_.activity->audits_reads()) return for_a_worker();
     const shard::Handle& shard = parts_.catalog.home();
     const bool is_current = shard.ready() && shard.knows_read_index() && is_visible(call, request, shard);
     if (!is_current || parts_.queries.held()) return for_a_worker();
-    if (const catalog::HealthReport::Ptr health = parts_.catalog.health(); !health->is_all_current()) {
+    if (const catalog::HealthReport::Ptr health = parts_.catalog.health();
+        !health->is_all_current() || health->schemas().concerns_queries()) {
         const auto page = query::parse_page_statement(request.statement);
-        if (!page || !health->faults_of(page->table).empty()) return for_a_worker();  // only statements word warnings
+        if (!page || !health->faults_of(page->table).empty() ||
+            health->schemas().concerns(*health->definitions(), page->table))
+            return for_a_worker();  // only statements word warnings
     }
     if (const auto present = parts_.catalog.snapshot(); catalog::has_wrong_results(*present)) {
         const auto page = query::parse_page_statement(request.statement);
@@ -114,8 +119,7 @@ Result<query::QuerySummary> ShortSql::read_page(const Call& call, SqlRequest req
     query.sql = std::move(request.statement);
     query.parameters = std::move(request.parameters);
     if (!request.binding.empty()) query.bindings.push_back({"", std::move(request.binding)});
-    if (call.caller.streams.has_customers() || call.caller.streams.is_for_no_customer())
-        query.scope = call.caller.streams;
+    query.scope = std::move(scope).value();
     query.rows_max = request.rows_max;
     query.now_ms = parts_.clock.wall_ms();
     query.append_ms = shard.append_clock_ms();

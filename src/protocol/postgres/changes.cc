@@ -1,12 +1,15 @@
 // Our own statements in a session, and the rows that wait for the end of their transaction or batch.
+#include "base/ascii.h"
 #include "base/limits.h"
 #include "base/text.h"
 #include "binder/reads.h"
 #include "binder/tokens.h"
+#include "definitions/plain_view.h"
 #include "postgres/script.h"
 #include "postgres/session.h"
 #include "statement/held_query.h"
 #include "statement/packed_values.h"
+#include "statement/visible.h"
 
 #include <algorithm>
 #include <functional>
@@ -41,18 +44,6 @@ std::string listed_changes(const std::vector<std::pair<std::string, std::int64_t
 Problem too_many_values() {
     return {"54000", concat("the rows of this INSERT have more than ", people_bytes(HeldRows::bytes_max),
                             "; send fewer at once")};
-}
-
-// Says where a declared table differs from one of PostgreSQL.
-std::vector<std::string> declaration_notices(const Command& command) {
-    std::vector<std::string> notices;
-    if (command.is_keyless_table)
-        notices.emplace_back(
-            "a table without a PRIMARY KEY is a stream with RETAIN FOREVER here. It takes INSERT and DELETE, but "
-            "not UPDATE");
-    if (command.loses_microseconds)
-        notices.emplace_back("a timestamp column keeps milliseconds here. For microseconds, declare it TIMESTAMP(6)");
-    return notices;
 }
 
 // Runs the further parts of a long INSERT, and adds their results to those of the first.
@@ -206,6 +197,10 @@ Checked<> Session::run_own(Portal& portal, std::string& tag) {
     add_all(notices, WarningCode::postgres_difference, portal.translation.notices);
     notify("NOTICE", "00000", notices);
     if (command.change.reads_others) TRY(check_sees_held_rows(engine, portal));
+    // COMMIT checks the rows that a condition has found. Only SERIALIZABLE also depends on those that it has not.
+    if (command.change.reads_others) TRY(note_reads(job, portal.translation.relations));
+    if (command.is_translated && !command.is_insert() && isolation() == Isolation::serializable)
+        TRY(note_reads(job, {&command.change.table, 1}));
     const std::string zone = variables_.zone().name;
     const bool is_in_block = !savepoints_.empty();
     // Outside a block, an edit is stored at once if it can be, because only then can it be repeated after a conflict.
@@ -228,6 +223,7 @@ Checked<> Session::run_own(Portal& portal, std::string& tag) {
                      .holds_edits = may_edit && (holds_edits || (needs_new_keys && !ends_batch_)),
                      .earlier = may_edit ? held_.find(change.table) : nullptr,
                      .reads_held = TRY(rows_of(portal.held))};
+    const auto catalog = commons_.planning.catalog();
     Checked<Answer> ran = engine.run_own(job, command, own);
     respell_messages(ran, portal.translation);
     if (!ran && command.definition && command.definition->is_incremental() && portal.translation.counts_local_days &&
@@ -247,12 +243,16 @@ Checked<> Session::run_own(Portal& portal, std::string& tag) {
     Answer answer = TRY(located(std::move(ran), own.text, portal.prepared->text_character));
     if (!portal.further_parts.empty()) TRY(run_parts(engine, job, command, own, portal.further_parts, answer));
     began_us_.reset();
+    if (may_hold && command.is_translated && answer.warnings.empty()) keep_plan(engine, job, portal, catalog);
     const bool has_changed = command.kind == Command::Kind::own_change && tag != "CANCEL" && tag != "EXPLAIN" &&
-                             rows.count == 0 && !(may_hold && is_in_block) && !command.is_for_update();
+                             rows.count == 0 && !(may_hold && is_in_block) && !command.is_for_update() &&
+                             (command.changes_rows() || answer.has_changed);
     if (has_changed && !savepoints_.empty())
         notify(WarningCode::postgres_difference, command.tag + " takes effect at once, and ROLLBACK does not undo it");
-    for (const std::string& notice : declaration_notices(command))
-        notify(WarningCode::postgres_difference, notice);
+    if (command.is_keyless_table)
+        notify(WarningCode::postgres_difference,
+               "a table without a PRIMARY KEY is a stream with RETAIN FOREVER here. It takes INSERT and DELETE, but "
+               "not UPDATE");
     notify("NOTICE", "00000", answer.warnings);
     if (has_changed) note_done(command.is_insert() ? "INSERT" : tag, answer.changed);
     if (const std::size_t width = std::max<std::size_t>(portal.translation.columns.size(), 1); change.returns_rows)
@@ -268,17 +268,6 @@ Checked<> Session::run_own(Portal& portal, std::string& tag) {
     if (portal.columns && !have_same_types(*portal.columns, answer.columns)) return changed_columns();
     portal.columns = std::move(answer.columns);
     portal.rows = std::move(answer.rows);
-    return {};
-}
-
-Checked<> Session::run_index(const Command& command) {
-    if (!command.table.empty()) {
-        const Job job = TRY(begin_job());
-        TRY(engine_->relation(job, command.table));
-        began_us_.reset();
-    }
-    notify(WarningCode::postgres_difference,
-           command.tag + " has no effect, because Weirhouse has no secondary indexes");
     return {};
 }
 
@@ -316,6 +305,11 @@ Checked<std::int64_t> Session::store_held(Engine& engine, const Job& job) {
                                   "the selected rows in the same transaction, or leave FOR UPDATE out")};
         TRY(engine.check_held(rows));
     }
+    if (!reads_.empty())
+        if (const Status kept =
+                reads_.check_commit(engine.context(), job.caller, isolation() == Isolation::serializable, streams);
+            !kept)
+            return problem_of(kept.error());
     // Rows that can meet a conflict go first, so that it finds nothing stored.
     std::stable_partition(streams.begin(), streams.end(), [](const HeldRows& rows) { return !rows.seen.empty(); });
     std::int64_t stored = 0;
@@ -421,20 +415,38 @@ Checked<> Session::check_sees_held_rows(const Engine& engine, const Portal& port
     const Command& command = portal.prepared->command;
     const bool is_constant = command.is_insert() && !portal.translation.reads_streams;
     if (is_constant || !misses_held_rows(engine, portal.held)) return {};
-    if (!command.changes_rows()) {
-        if (command.is_for_update()) notify_of_held_rows();
-        return {};
-    }
+    if (!command.changes_rows() && !command.is_for_update()) return {};
     return Problem{"0A000",
                    "this statement may not see rows that its transaction has written, because it reads them through a "
                    "flow or a view of a stream, with a DEDUP KEY or hidden columns, or in another shard, or because "
                    "there are too many. Nothing was changed: COMMIT first, or read the table itself"};
 }
 
-void Session::notify_of_held_rows() {
-    if (held_.count() > 0)
-        notify(WarningCode::behind,
-               "some of the rows that this transaction has written may not be visible to this statement before COMMIT");
+// Refuses a query whose result may lack the effect of its transaction's held rows.
+Checked<> Session::check_shows_held_rows(Engine& engine, const Job& job, const Portal& portal) const {
+    if (savepoints_.empty() || held_.count() == 0) return {};
+    const auto present = commons_.context.catalog.snapshot();
+    // A declared stream or table shows only its own rows. This node may not know it, if it is in another shard.
+    const auto is_declared = [&](const std::string& name) -> Checked<bool> {
+        if (present->source(present->declared_name(name)) != nullptr || held_.find(name) != nullptr) return false;
+        return TRY(engine.count_rows(job, concat("SELECT 1 FROM sys.columns WHERE lower(\"table\") = ",
+                                                 sql::quote_string(lower_ascii(name)),
+                                                 " AND kind IN ('stream', 'table') AND \"table\" NOT IN (SELECT name "
+                                                 "FROM sys.views WHERE stream IS NOT NULL) LIMIT 1"))) > 0;
+    };
+    for (const std::string& relation : portal.held.stored.value_or(portal.translation.relations))
+        for (const std::string& name :
+             statement::tables_behind("SELECT 1 FROM " + sql::quoted_name(relation), *present->objects))
+            for (const HeldRows& rows : held_.all())
+                if (rows.count > 0 && !apply::find_plain_view(*present->objects, name) &&
+                    statement::may_show_held(commons_.context, name, rows) && !TRY(is_declared(name)))
+                    return Problem{
+                        "0A000",
+                        concat("this query would not see the rows that its transaction has written to ", rows.stream,
+                               ", because it reads them through a flow or a view of a stream, with a DEDUP KEY or "
+                               "hidden columns, or in another shard, or because there are too many. COMMIT before "
+                               "this query, or switch autocommit on")};
+    return {};
 }
 
 void Session::note_done(const std::string& what, std::int64_t rows) {
@@ -450,15 +462,26 @@ void Session::note_done(const std::string& what, std::int64_t rows) {
 }
 
 std::string Session::done_text() const {
-    return done_.empty() ? "" : ". This was done before the error, and stays: " + listed_changes(done_);
+    const Done& done = savepoints_.empty() || lasting_.empty() ? done_ : lasting_;
+    return done.empty() ? "" : ". This was done before the error, and stays: " + listed_changes(done);
 }
 
-void Session::warn_of_changes_after(std::uint64_t number) {
-    if (lasting_.empty() || last_change_ < number) return;
+Checked<> Session::check_changes_after(std::uint64_t number) {
+    if (lasting_.empty() || last_change_ < number) return {};
+    if (last_copy_ > number)
+        return Problem{"0A000", concat("ROLLBACK cannot undo this, so it stays: ", listed_changes(lasting_),
+                                       ". The rest was rolled back. DELETE the copied rows, and for a load that can "
+                                       "be rolled back, use INSERT ... VALUES")};
+    // After an error, which has said the same, a second one would hide the first from most programs.
+    if (!has_failed_ && !savepoints_.empty())
+        return Problem{"0A000",
+                       concat("ROLLBACK cannot undo this, so it stays: ", listed_changes(lasting_),
+                              ". The rest was rolled back. A CREATE takes effect at once, and only DROP undoes it")};
     // client_min_messages must not hide that something stays.
     put_warning(
         "WARNING", "01000",
         {WarningCode::postgres_difference, "ROLLBACK cannot undo this, so it stays: " + listed_changes(lasting_)});
+    return {};
 }
 
 }  // namespace weir::postgres

@@ -7,6 +7,7 @@
 #include "base/utf8.h"
 #include "binder/tokens.h"
 #include "pgsql/lexemes.h"
+#include "sql/script.h"
 #include "sql/statement.h"
 #include "sql/topic.h"
 
@@ -100,7 +101,7 @@ class CommandParser {
         if (verb == "deallocate") return named(Kind::deallocate, true, "prepare");
         if (verb == "unlisten") return named(Kind::nothing, true);
         if (verb == "copy") return copy();
-        if ((verb == "create" || verb == "drop") && in_.is_any({"index", "unique"})) return index(verb == "create");
+        if ((verb == "create" || verb == "drop") && in_.is_any({"index", "unique"})) return index();
         if (verb != "discard") return own(verb);
         if (!in_.is_any({"all", "plans", "sequences", "temp", "temporary"})) return in_.unexpected();
         command_.kind = in_.is("all") ? Kind::discard : Kind::nothing;
@@ -128,24 +129,12 @@ class CommandParser {
         return std::move(command_);
     }
 
-    Checked<> index(bool creates) {
-        if (creates && in_.is("unique"))
-            return in_.here("0A000",
-                            "a UNIQUE index is not supported: make its columns the table's PRIMARY KEY, or leave "
-                            "UNIQUE out");
-        TRY(in_.expect("index"));
-        command_.kind = Kind::index;
+    // Our own parser reads all of PostgreSQL's forms.
+    Checked<> index() {
+        command_.kind = Kind::own_change;
         command_.tag += " INDEX";
-        if (creates) {
-            while (!in_.at_end() && !in_.is("on"))
-                in_.next();
-            TRY(in_.expect("on"));
-            in_.take("only");
-            command_.table = TRY(table_name());
-        }
-        if (in_.at_end()) return in_.unexpected();
-        while (!in_.at_end())
-            in_.next();
+        command_.text = text_;
+        in_ = Words({});
         return {};
     }
 
@@ -181,11 +170,8 @@ class CommandParser {
                 if (const auto* alter = std::get_if<sql::AlterView>(&parsed.value());
                     alter != nullptr && !alter->added.empty())
                     command_.added_columns = *alter;
-        for (; !in_.at_end(); in_.next()) {
+        for (; !in_.at_end(); in_.next())
             command_.has_subquery |= in_.is("select");
-            if (command_.declares_columns() && !command_.has_subquery && is_at_timestamp_without_precision())
-                command_.loses_microseconds = true;
-        }
         return {};
     }
 
@@ -193,25 +179,6 @@ class CommandParser {
         if (!in_.is(first)) return false;
         Words ahead = in_;
         return ahead.take(first) && ahead.is(second);
-    }
-
-    // In PostgreSQL, such a type has microseconds.
-    bool is_at_timestamp_without_precision() const {
-        Words ahead = in_;
-        if (ahead.take("timestamptz")) return !ahead.is("(");
-        if (!ahead.take("timestamp") || ahead.is("(")) return false;
-        return ahead.is_any({"with", "without"}) || is_at_plain_timestamp();
-    }
-
-    // Returns whether the next words are the type TIMESTAMP, and not TIMESTAMP WITH TIME ZONE or a column of that name.
-    bool is_at_plain_timestamp() const {
-        Words words = in_;
-        if (!words.take("timestamp")) return false;
-        if (words.take("(")) {
-            words.next();
-            words.take(")");
-        }
-        return words.at_end() || words.is_any({",", ")", ";", "without", "not", "null", "default", "primary"});
     }
 
     // Puts spaces in the place of ONLY and `public.` before the statement's name. Returns whether the schema was there.
@@ -667,13 +634,16 @@ std::string with_column_clauses(const Command& command, const ColumnClauses& cla
         Words type = in;
         const std::string name = skip_to_type(type, has_actions);
         const pgsql::Column* const stored = sql::find_named(clauses.stored, name, &pgsql::Column::name);
+        const bool stays_in_ms = stored != nullptr && stored->has_only_ms;
+        if (Words time = type; !stays_in_ms && time.take_any({"timestamp", "timestamptz"}) && !time.is("("))
+            insert(time.position(), "(6)");
         const bool is_small = type.take_any({"smallint", "int2"});
         if ((is_small || type.take_any({"integer", "int", "int4"})) && !type.is_any({"bits", "("})) {
             if (has_actions || stored == nullptr || stored->type != pgsql::Type::int8)
                 insert(type.position(), is_small ? "BITS 16" : "BITS 32");
         } else if (bool says_so = false; clauses.adds_local && take_local_timestamp(type, says_so)) {
-            const bool is_instant =
-                sql::same_word(name, event_time) || (stored != nullptr && stored->type == pgsql::Type::timestamptz);
+            const bool has_zone = stored != nullptr && stored->type == pgsql::Type::timestamptz;
+            const bool is_instant = sql::same_word(name, event_time) || (has_zone && command.tag != "ALTER TABLE");
             if (says_so || !is_instant)
                 insert(type.position(), "LOCAL");
             else if (notices != nullptr)
@@ -702,6 +672,12 @@ bool is_blank(std::string_view script) {
 
 Checked<Command> parse_command(std::string_view statement) {
     Command command = TRY(CommandParser(statement).parse());
+    command.is_own_dialect =
+        statement.substr(0, Words(statement).position()).find(sql::own_dialect_mark) != std::string_view::npos;
+    if (command.is_own_dialect) {
+        command.definition.reset();
+        return command;
+    }
     if (command.tag.ends_with(" TABLE")) blank_out_default_casts(command.text);
     if (command.tag != "CREATE TABLE" || command.has_subquery) return command;
     if (std::optional<std::string> stream = stream_for_keyless_table(command.text)) {

@@ -54,25 +54,24 @@ struct Command {
         show,
         discard,
         deallocate,
-        index,    // CREATE or DROP INDEX, which change no result
         nothing,  // accepted, and there is nothing to do
     } kind = Kind::empty;
     std::string tag = {};                            // of CommandComplete, without a count
     std::optional<std::string> name = std::nullopt;  // of a cursor, savepoint, statement or variable. nullopt: ALL
 
-    std::string text = {};            // the query, or our own statement
-    std::int64_t text_position = 0;   // -1: the client has not written `text`
-    bool has_subquery = false;        // our own statement contains a query
-    bool loses_microseconds = false;  // it declares a column that has microseconds only in PostgreSQL
-    bool is_keyless_table = false;    // CREATE TABLE without a key; `text` creates a stream instead
-    bool is_destructive = false;      // a ROLLBACK would be expected to bring something back
-    bool is_translated = false;       // it is a change of rows, which `change` describes
+    std::string text = {};           // the query, or our own statement
+    std::int64_t text_position = 0;  // -1: the client has not written `text`
+    bool has_subquery = false;       // our own statement contains a query
+    bool is_keyless_table = false;   // CREATE TABLE without a key; `text` creates a stream instead
+    bool is_destructive = false;     // a ROLLBACK would be expected to bring something back
+    bool is_own_dialect = false;     // it follows sql::own_dialect_mark
+    bool is_translated = false;      // it is a change of rows, which `change` describes
     std::optional<pgsql::Definition> definition = std::nullopt;  // if it is a CREATE whose query is to be translated
     std::optional<sql::AlterView> added_columns = std::nullopt;  // if it is an ALTER that gives a view new ones
     pgsql::Outline change = {};
     std::optional<CopyOptions> copy = std::nullopt;
 
-    std::string table = {};                 // of COPY FROM, CREATE INDEX, and what declares columns
+    std::string table = {};                 // of COPY FROM, and of what declares columns
     std::vector<std::string> columns = {};  // of COPY FROM; none: all
 
     // Of SET and BEGIN. No value: the default. SET without any is RESET ALL.
@@ -105,8 +104,8 @@ struct ColumnClauses {
     std::vector<pgsql::Column> stored = {};              // a bare `timestamp` or `integer` leaves these as they are
 };
 // Adds what the columns of a stream or table need to mean what they mean in PostgreSQL: the ranges of `integer` and
-// `smallint`, the LOCAL of a `timestamp`, and IF ABSENT. An EVENT TIME stays an instant, because windows and retention
-// compare it with the server's clock. `notices` may be null.
+// `smallint`, the microseconds and the LOCAL of a `timestamp`, and IF ABSENT. An EVENT TIME stays an instant, because
+// windows and retention compare it with the server's clock. `notices` may be null.
 std::string with_column_clauses(const Command& command, const ColumnClauses& clauses,
                                 std::vector<std::string>* notices);
 // Puts blanks in the place of `public.` before each table of a query with our meaning for which `is_ours` says true.

@@ -42,7 +42,7 @@ void pack_field(std::string& values, pgsql::Type type, std::string_view text) {
         if (word != words.end()) return pack_value(values, store::Value::of(std::int64_t{(word - words.begin()) % 2}));
     } else if (type == pgsql::Type::bytea && text.starts_with("\\x")) {
         if (const auto bytes = from_hex(text.substr(2))) return pack_value(values, store::Value::of_blob(*bytes));
-    } else if (type == pgsql::Type::bytea && !pgsql::may_be_base64(text) && text.find('\\') == std::string_view::npos) {
+    } else if (type == pgsql::Type::bytea && text.find('\\') == std::string_view::npos) {
         return pack_value(values, store::Value::of_blob(text));
     } else if (type == pgsql::Type::timestamp) {
         if (const auto time = pgsql::local_time_in_utc(text)) return pack_value(values, store::Value::of(*time));
@@ -82,8 +82,7 @@ Checked<> CopyReader::read(std::string_view bytes, std::string& values) {
     unread_.erase(0, used);
     if (used > limits::mib) unread_.shrink_to_fit();
     if (unread_.size() <= limits::event_bytes_max) return {};
-    return fault("54000", concat("the row has more than ", people_bytes(limits::event_bytes_max),
-                                 is_quoted_ ? "; a closing quote may be missing" : ""));
+    return fault("54000", concat("the row has more than 10 MB", is_quoted_ ? "; a closing quote may be missing" : ""));
 }
 
 Checked<> CopyReader::finish(std::string& values) {
@@ -150,7 +149,11 @@ Checked<> CopyReader::read_line(std::string_view line, std::string& values) {
         if (is_header && !same_text(field.value_or(""), column.name))
             return fault("22P04", "the header has another name in the place of column \"" + column.name + '"');
         if (is_header) continue;
-        has_base64_ = has_base64_ || (column.type == pgsql::Type::bytea && field && pgsql::may_be_base64(*field));
+        if (column.type == pgsql::Type::bytea && field && pgsql::may_be_base64(*field))
+            return fault("22P02",
+                         concat("the text for column \"", column.name,
+                                "\" could mean its own bytes or base64: write the bytes in hex, as COPY TO does, "
+                                "or send a CSV file with base64 by weir produce"));
         if (field)
             pack_field(values, column.type, *field);
         else

@@ -33,7 +33,6 @@ class CopyReader {
     Checked<> finish(std::string& values);
 
     std::int64_t rows() const { return rows_; }
-    bool has_base64() const { return has_base64_; }  // see pgsql::may_be_base64()
     std::size_t held_bytes() const { return unread_.size(); }
 
   private:
@@ -55,7 +54,7 @@ class CopyReader {
     std::string unread_, field_;
     std::size_t scanned_ = 0;                      // so much of `unread_` has no end of a line
     bool is_quoted_ = false, is_escaped_ = false;  // at that place
-    bool is_past_header_ = false, has_ended_ = false, has_base64_ = false;
+    bool is_past_header_ = false, has_ended_ = false;
     std::int64_t rows_ = 0;
 };
 

@@ -143,16 +143,17 @@ Checked<> Session::store_copied(Copying& copying) {
     if (!copying.has_ended) return {};
     Result<Warnings> warnings = copying.target->finish();
     if (!warnings) return problem_of(warnings.error());
-    if (copying.reader.has_base64())
-        warnings.value().emplace_back(WarningCode::changed_values, std::string(pgsql::base64_warning));
     notify("WARNING", "01000", warnings.value());
     put_texts(output, 'C', {concat("COPY ", copying.target->stored())});
+    const bool stays = copying.target->stored() > 0 && !savepoints_.empty();
     end_copy();
+    if (stays) last_copy_ = last_change_;
     return {};
 }
 
 void Session::end_copy() {
     if (copying_ && copying_->target->stored() > 0) note_done("COPY " + copying_->stream, copying_->target->stored());
+    if (copying_) reads_.forget(commons_.context, copying_->stream);
     copying_.reset();
 }
 

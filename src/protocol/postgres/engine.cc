@@ -63,6 +63,7 @@ class JobSink final : public query::ResultSink {
     std::function<void(const Columns&)> on_columns;
     std::optional<Problem> problem;
     std::int64_t rows = 0;  // of the summary
+    bool has_changed = false;
 
   private:
     const Job& job_;
@@ -159,6 +160,7 @@ Checked<Warnings> run_request(const statement::Context& context, const Job& job,
     }
     query::QuerySummary& summary = outcome.summary.value();
     sink.rows = summary.rows;
+    sink.has_changed = outcome.has_changed || outcome.elsewhere;
     if (summary.truncated) return Problem{"54000", "the result has too many rows; add a condition or a LIMIT"};
     if (!outcome.notice.empty() && std::ranges::count(summary.warnings, outcome.notice, &Warning::text) == 0)
         summary.warnings.emplace_back(WarningCode::outcome, std::move(outcome.notice));
@@ -346,6 +348,7 @@ Checked<pgsql::Relation> Engine::relation(const Job& job, std::string_view name)
 
 std::string Engine::own_text(const Job& job, const Command& command, bool set_if_absent,
                              std::vector<std::string>* notices) {
+    if (command.is_own_dialect) return command.text;
     const bool defines_query = command.tag == "CREATE VIEW" || (command.tag.starts_with("CREATE") &&
                                                                 command.tag != "CREATE SOURCE" && command.has_subquery);
     if (command.declares_columns() && !defines_query) {
@@ -354,7 +357,7 @@ std::string Engine::own_text(const Job& job, const Command& command, bool set_if
                               .adds_if_absent = command.tag == "ALTER TABLE" ||
                                                 (command.tag == "CREATE TABLE" && !command.is_destructive),
                               .set_if_absent = set_if_absent};
-        if (command.is_destructive && command.tag != "ALTER TABLE")
+        if (command.is_destructive)
             if (auto stored = relation(job, command.table)) clauses.stored = std::move(stored.value().columns);
         return with_column_clauses(command, clauses, notices);
     }
@@ -436,6 +439,7 @@ Checked<Answer> Engine::run_own(const Job& job, const Command& command, const Ow
     answer.warnings = doubts.value();
     add_all(answer.warnings, TRY(std::move(warnings)));
     answer.changed = sink.rows;
+    answer.has_changed = sink.has_changed;
     if (answer.rows) TRY(answer.rows->end_block());
     return answer;
 }

@@ -39,6 +39,7 @@ struct Answer {
     std::shared_ptr<Spool> rows = nullptr;  // null: the statement is no read
     Warnings warnings = {};
     std::int64_t changed = 0;  // rows, of an INSERT, UPDATE or DELETE
+    bool has_changed = false;  // something that is stored, as far as this node knows
 };
 
 // Makes the error and the warnings quote the client's SQL, and not its translation.

@@ -1,6 +1,7 @@
 #include "postgres/held_inserts.h"
 
 #include "binder/tokens.h"
+#include "statement/held_rows.h"
 
 #include <algorithm>
 #include <utility>
@@ -19,9 +20,9 @@ void append_rows(HeldRows& rows, const HeldRows& more) {
     }
     rows.lines += more.lines;
     rows.seen += more.seen;
-    // The rows get one mark in the archive. It must name a DELETE if there is one, or an undo cannot find it.
-    const bool hides_delete = more.deletion.starts_with("UPDATE ") && !rows.deletion.empty();
-    if (more.count > 0 && !more.deletion.empty() && !hides_delete) rows.deletion = more.deletion;
+    if (more.count > 0) statement::note_mark(rows, more.deletion);
+    if (rows.erasure.empty()) rows.erasure = more.erasure;
+    rows.keeps_history |= more.keeps_history;
     rows.count += more.count;
 }
 
@@ -56,7 +57,7 @@ bool HeldInserts::add(HeldRows rows) {
 HeldInserts::Mark HeldInserts::mark() const {
     Mark mark;
     for (const HeldRows& rows : streams_)
-        mark.push_back({rows.lines.size(), rows.seen.size(), rows.count});
+        mark.push_back({rows.lines.size(), rows.seen.size(), rows.count, !rows.erasure.empty(), rows.keeps_history});
     return mark;
 }
 
@@ -69,6 +70,8 @@ void HeldInserts::go_back_to(const Mark& mark) {
         streams_[i].seen.resize(mark[i].seen);
         streams_[i].seen.shrink_to_fit();
         streams_[i].count = mark[i].count;
+        if (!mark[i].erases) streams_[i].erasure.clear();
+        streams_[i].keeps_history = mark[i].keeps_history;
     }
     (void)share_.resize(bytes());  // it shrinks
 }

@@ -21,6 +21,7 @@ class HeldInserts {
     struct Size {
         std::size_t lines = 0, seen = 0;  // bytes
         std::int64_t count = 0;
+        bool erases = false, keeps_history = false;
     };
     using Mark = std::vector<Size>;  // of each stream
 

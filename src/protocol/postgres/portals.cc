@@ -32,8 +32,10 @@ Checked<std::shared_ptr<Session::Prepared>> Session::prepare(std::string_view te
     const std::int64_t at = command.text_position;
     character = at < 0 ? -1 : character + count_characters(text.substr(0, static_cast<std::size_t>(at)));
     Share share = TRY(reserve(sizeof(Prepared) + text.size() + command.variables.size() * 100));
-    return std::make_shared<Prepared>(
-        Prepared{.command = std::move(command), .text_character = character, .share = std::move(share)});
+    return std::make_shared<Prepared>(Prepared{.command = std::move(command),
+                                               .text_character = character,
+                                               .share = std::move(share),
+                                               .plan_share = Share(commons_.planning.memory)});
 }
 
 Checked<> Session::check_not_failed(const Command& command) const {
@@ -157,8 +159,6 @@ Checked<> Session::run(Portal& portal, std::string& tag) {
         case Verb::own_read:
         case Verb::own_change:
             return run_own(portal, tag);
-        case Verb::index:
-            return run_index(command);
         case Verb::fetch:
         case Verb::move:
             return run_fetch(portal);
@@ -185,6 +185,7 @@ Checked<> Session::run(Portal& portal, std::string& tag) {
         case Verb::discard:
             if (!savepoints_.empty()) return Problem{"25001", "DISCARD ALL cannot run inside a transaction block"};
             prepared_.clear();
+            unnamed_.clear();
             portals_.clear();
             variables_.reset_all();
             break;
@@ -208,23 +209,32 @@ Checked<> Session::run_query(Portal& portal) {
                        "this query would not be filtered by the weir.customer that it sets; call set_config() in a "
                        "statement of its own"};
     const Job job = TRY(begin_job(reads_streams));
+    TRY(check_shows_held_rows(*engine_, job, portal));
+    const bool reads_again = reads_streams && TRY(note_reads(job, portal.translation.relations));
     // Drivers read pg_catalog, which comes from system tables. Those are closed to a customer who names them.
     const auto is_sys = [](const sql::Token& word) { return sql::same_word(sql::token_value(word), "sys"); };
     if (!reads_streams && caller_.streams.has_customers() && std::ranges::none_of(sql::names_in(command.text), is_sys))
         caller_.streams = key_scope_.for_no_customer();
     const std::vector<const statement::HeldRows*> held = TRY(rows_of(portal.held));
-    Checked<Answer> answered =
-        std::exchange(engine_, nullptr)->run_query(job, command.text, portal.translation, variables_.zone().name, held);
+    Engine& engine = *std::exchange(engine_, nullptr);
+    const auto catalog = commons_.planning.catalog();
+    Checked<Answer> answered = engine.run_query(job, command.text, portal.translation, variables_.zone().name, held);
     respell_messages(answered, portal.translation);
     if (!answered && answered.error().state.empty()) wanted_ = Need::turn;
     Answer answer = TRY(std::move(answered));
     began_us_.reset();
+    // DuckDB and postgres_fdw always ask for REPEATABLE READ, and must be able to join a busy table with itself. They
+    // read with COPY and with cursors.
+    if (reads_again && command.kind == Verb::query)
+        if (const Status same = reads_.check_repeatable(commons_.context, portal.translation.relations); !same)
+            return problem_of(same.error());
+    if (command.kind == Verb::query && reads_streams && answer.warnings.empty())
+        keep_plan(engine, job, portal, catalog);
     for (const pgsql::SetConfig& one : portal.translation.settings)
         TRY(set_variable(one.name, one.value, one.is_local));
     for (const std::string& notice : portal.translation.notices)
         notify(WarningCode::postgres_difference, notice);
     notify("NOTICE", "00000", answer.warnings);
-    if (!portal.held.stored || !portal.held.stored->empty()) notify_of_held_rows();
     if (command.kind != Verb::declare) {
         portal.rows = std::move(answer.rows);
         return {};
@@ -293,13 +303,15 @@ Checked<> Session::run_transaction(const Command& command, std::string& tag) {
     if (!stored && stored.error().state.empty()) return stored;
     if (savepoints_.empty())
         notify("WARNING", "25P01", {Warning(WarningCode::outcome, "there is no transaction in progress")});
-    if (tag == "ROLLBACK") warn_of_changes_after(0);
+    if (tag == "ROLLBACK") stored = check_changes_after(0);
     const std::string is_read_only = variables_.value("transaction_read_only");
+    const std::string level = variables_.value("transaction_isolation");
     if ((tag == "ROLLBACK" || !stored) && !savepoints_.empty()) roll_back_to(savepoints_.front());
     end_transaction();
     if (!stored) return stored;
     if (!command.is_chained) return {};
     TRY(add_savepoint(std::nullopt));
+    TRY(variables_.set("transaction_isolation", level, true));
     return variables_.set("transaction_read_only", is_read_only, true);
 }
 
@@ -314,9 +326,9 @@ Checked<> Session::run_savepoint(const Command& command) {
         savepoints_.pop_back();
         return {};
     }
-    warn_of_changes_after(savepoints_.back().number);
+    Checked<> undone = check_changes_after(savepoints_.back().number);
     roll_back_to(savepoints_.back());
-    return {};
+    return undone;
 }
 
 Checked<> Session::add_savepoint(const std::optional<std::string>& name) {
@@ -337,10 +349,26 @@ void Session::roll_back_to(const Savepoint& savepoint) {
 void Session::end_transaction() {
     savepoints_.clear();
     lasting_.clear();
+    last_copy_ = 0;
+    reads_ = {};
     held_.go_back_to({});
     variables_.end_transaction();
     std::erase_if(portals_,
                   [](const auto& one) { return !one.second->is_cursor || !one.second->prepared->command.is_held; });
+}
+
+Session::Isolation Session::isolation() const {
+    if (savepoints_.empty()) return Isolation::read_committed;
+    const std::string level = variables_.value("transaction_isolation");
+    if (level == "serializable") return Isolation::serializable;
+    return level == "repeatable read" ? Isolation::repeatable_read : Isolation::read_committed;
+}
+
+Checked<bool> Session::note_reads(const Job& job, std::span<const std::string> relations) {
+    if (isolation() == Isolation::read_committed) return false;
+    const Result<bool> is_again = reads_.note(commons_.context, relations, job.timeout_ms);
+    if (!is_again) return problem_of(is_again.error());
+    return is_again.value();
 }
 
 }  // namespace weir::postgres

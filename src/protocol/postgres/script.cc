@@ -168,6 +168,8 @@ class NameCheck {
     Checked<> check_names(const sql::Show&) { return {}; }
     Checked<> check_names(const sql::CancelQuery&) { return {}; }
     Checked<> check_names(const sql::ChangeSaved&) { return {}; }
+    Checked<> check_names(const sql::CreateIndex& create) { return require(create.relation); }
+    Checked<> check_names(const sql::DropIndex&) { return {}; }
     Checked<> check_names(const sql::Select& select) { return compile("", select.text); }  // EXPLAIN or DESCRIBE
     Checked<> check_names(const sql::ExplainEvents& explain) { return require(explain.stream); }
     Checked<> check_names(const sql::RefreshView& view) { return require(view.name); }

@@ -41,6 +41,7 @@ struct Client {
     std::string input;
     Share buffers;
     bool uses_tls = false, has_ended = false;
+    bool is_gathering = false;  // the messages of a batch, until the next tick at most
     std::optional<Login> login;
     std::unique_ptr<Session> session;  // after the login
     Session::Need need = Session::Need::input;
@@ -63,7 +64,8 @@ class Port final : public Server, private net::Protocol {
           catalog_(statements.catalog),
           auth_(options_.keys, metrics, clock_, &statements.auth.activity()),
           space_{disk, options_.spool_folder, {options_.listener.spool_bytes}, {options_.files_max / 5}},
-          commons_{clock_, space_, options_.listener.timeout_ms, clock_.wall_ms()},
+          planning_(statements, disk),
+          commons_{statements, clock_, space_, planning_, options_.listener.timeout_ms, clock_.wall_ms()},
           refused_(
               metrics.counter("weir_postgres_refused_total", "Connections that ended without a login, by an error.")),
           session_count_(metrics.gauge("weir_postgres_sessions", "Open sessions on the PostgreSQL port.")),
@@ -73,6 +75,8 @@ class Port final : public Server, private net::Protocol {
             metrics.counter("weir_postgres_statements_total", "Statements run on the PostgreSQL port.");
         commons_.errors =
             metrics.counter("weir_postgres_errors_total", "Statements that failed on the PostgreSQL port.");
+        commons_.planned = metrics.counter("weir_postgres_planned_total",
+                                           "Statements that ran from a kept plan on the PostgreSQL port.");
         commons_.rows = metrics.counter("weir_postgres_rows_total", "Rows sent to PostgreSQL clients.");
         for (const auto& [pool, kind] :
              {std::pair(&queries_, Engine::Kind::query), std::pair(&quick_, Engine::Kind::quick),
@@ -180,7 +184,8 @@ class Port final : public Server, private net::Protocol {
             const Backend& backend = *client.session->backend();
             if (backend.is_terminated)
                 end(client, {"57P01", "terminating connection due to administrator command"});
-            else if (client.place == Client::Place::loop && client.need == Session::Need::pause)
+            else if (client.place == Client::Place::loop &&
+                     (client.need == Session::Need::pause || client.is_gathering))
                 lend(client, nullptr);
             if (client.place != Client::Place::queue) continue;
             if (!backend.is_cancelled && now_us < client.session->deadline_us()) continue;
@@ -227,6 +232,13 @@ class Port final : public Server, private net::Protocol {
         client.since_us = clock_.monotonic_us();
         if (client.need == Session::Need::end) return connection.finish();
         using Need = Session::Need;
+        if (client.need == Need::input) {
+            client.is_gathering = !client.has_ended && !is_draining_ && client.session->gathers_batch();
+            if (client.is_gathering) return;
+            // Two changes of threads cost more than a look-up.
+            if (client.session->is_quick())
+                return on_returned(client.id, client.session->advance(nullptr, true), false);
+        }
         if (client.need != Need::engine && client.need != Need::turn && client.need != Need::write)
             return lend(client, nullptr);
         client.place = Client::Place::queue;
@@ -358,6 +370,7 @@ class Port final : public Server, private net::Protocol {
     // `engines` is the pool of threads that have one, or null.
     void lend(Client& client, os::TaskPool* engines) {
         client.place = Client::Place::thread;
+        client.is_gathering = false;
         has_changed_ = true;
         (engines != nullptr ? *engines : others_).post([this, session = client.session.get(), id = client.id, engines] {
             const bool has_turn = engines == &queries_;
@@ -438,6 +451,7 @@ class Port final : public Server, private net::Protocol {
     catalog::Catalog& catalog_;
     auth::Authenticator auth_;
     SpoolSpace space_;
+    SharedPlanning planning_;
     Commons commons_;
     Backends backends_;
     // Behind a load balancer, a client may cancel on another node, where its pid must not be another session's.

@@ -41,8 +41,9 @@ Session::Session(Commons& commons, auth::Caller caller, std::shared_ptr<Backend>
       memory_{session_bytes_max, &commons.memory},
       variables_(std::move(variables)) {}
 
-Session::Need Session::advance(Engine* engine) {
+Session::Need Session::advance(Engine* engine, bool is_on_loop) {
     engine_ = engine;
+    gathered_bytes_ = 0;
     wanted_ = Need::engine;
     std::size_t used = 0;
     Need need = Need::room;
@@ -50,7 +51,11 @@ Session::Need Session::advance(Engine* engine) {
         Checked<> done;
         std::size_t size = 0;
         const std::string_view rest = std::string_view(input).substr(used);
-        if (sending_) {
+        if (begins_batch(rest)) {
+            done = run_batch(rest, used > 0, size);
+        } else if (is_on_loop && !rest.empty() && !rest.starts_with('S')) {
+            break;
+        } else if (sending_) {
             done = send_rows(*sending_);
         } else if (copying_ && copying_->is_due) {
             done = store_copied(*copying_);
@@ -76,6 +81,7 @@ Session::Need Session::advance(Engine* engine) {
         if (!done && done.error().state.empty()) need = wanted_;
         if (need != Need::room) break;
         used += size;
+        general_bytes_ -= std::min(general_bytes_, size);
         if (!done) fail(done.error());
     }
     input.erase(0, used);
@@ -178,12 +184,20 @@ Checked<> Session::on_parse(const Message& message) {
     if (message.statement.empty()) prepared_.erase("");
     if (prepared_.contains(message.statement))
         return Problem{"42P05", concat("prepared statement \"", message.statement, "\" already exists")};
+    std::string parsed;
+    if (const std::shared_ptr<const Prepared> same = parsed_before(message, parsed)) {
+        prepared_.emplace("", same);
+        put_message(output, '1');
+        return {};
+    }
     const std::size_t size = statement_size(message.text);
     if (!is_blank(message.text.substr(size)))
         return Problem{"42601", "cannot insert multiple commands into a prepared statement"};
     const std::shared_ptr<Prepared> prepared = TRY(prepare(message.text.substr(0, size), 0));
     const Command& command = prepared->command;
     prepared->parameters = message.types;
+    prepared->kept.has_run = !message.statement.empty() || !parsed.empty();
+    prepared->parsed = std::move(parsed);
     if (command.has_query()) {
         std::vector<pgsql::Parameter> parameters;
         for (const pgsql::Type type : message.types)
@@ -204,29 +218,35 @@ Checked<> Session::on_parse(const Message& message) {
     return {};
 }
 
-Checked<> Session::on_bind(const Message& message) {
-    const std::shared_ptr<const Prepared> prepared = TRY(find_prepared(message.statement));
-    TRY(check_not_failed(prepared->command));
-    if (message.values.size() != prepared->parameters.size())
+Checked<std::vector<pgsql::Parameter>> Session::parameters_of(const Prepared& prepared, const Message& bind) {
+    if (bind.values.size() != prepared.parameters.size())
         return Problem{"08P01",
-                       concat("bind message supplies ", message.values.size(),
-                              " parameters, but the prepared statement requires ", prepared->parameters.size())};
-    if (message.portal.empty()) portals_.erase("");
-    if (portals_.contains(message.portal))
-        return Problem{"42P03", concat("cursor \"", message.portal, "\" already exists")};
+                       concat("bind message supplies ", bind.values.size(),
+                              " parameters, but the prepared statement requires ", prepared.parameters.size())};
     std::vector<pgsql::Parameter> parameters;
-    for (std::size_t i = 0; i < message.values.size(); ++i) {
-        const bool is_open = i < prepared->is_open.size() && prepared->is_open[i];
-        parameters.push_back({is_open ? pgsql::Type::unknown : prepared->parameters[i]});
-        const std::optional<std::string_view>& bytes = message.values[i];
+    parameters.reserve(bind.values.size());
+    for (std::size_t i = 0; i < bind.values.size(); ++i) {
+        const bool is_open = i < prepared.is_open.size() && prepared.is_open[i];
+        parameters.push_back({is_open ? pgsql::Type::unknown : prepared.parameters[i]});
+        const std::optional<std::string_view>& bytes = bind.values[i];
         if (!bytes) continue;
-        auto text = parameter_text(prepared->parameters[i], *bytes, is_binary(message.binary_values, i));
+        auto text = parameter_text(prepared.parameters[i], *bytes, is_binary(bind.binary_values, i));
         if (!text) return Problem{text.error().state, concat(text.error().message, " in parameter $", i + 1)};
         parameters.back().value = std::move(text.value());
         // Text stays like a quoted literal, of which a column reads more forms than its type has.
-        if (is_binary(message.binary_values, i) && prepared->parameters[i] != pgsql::Type::text)
-            parameters.back().type = prepared->parameters[i];
+        if (is_binary(bind.binary_values, i) && prepared.parameters[i] != pgsql::Type::text)
+            parameters.back().type = prepared.parameters[i];
     }
+    return parameters;
+}
+
+Checked<> Session::on_bind(const Message& message) {
+    const std::shared_ptr<const Prepared> prepared = TRY(find_prepared(message.statement));
+    TRY(check_not_failed(prepared->command));
+    if (message.portal.empty()) portals_.erase("");
+    if (portals_.contains(message.portal))
+        return Problem{"42P03", concat("cursor \"", message.portal, "\" already exists")};
+    const std::vector<pgsql::Parameter> parameters = TRY(parameters_of(*prepared, message));
     const std::shared_ptr<Portal> portal = TRY(bind(prepared, parameters));
     if (portal->columns && message.binary_columns.size() > 1 &&
         message.binary_columns.size() != portal->columns->size())
@@ -358,10 +378,13 @@ void Session::put_ready() {
     awaits_sync_ = false;
     done_.clear();
     if (savepoints_.empty()) end_transaction();
-    std::vector<Variables::Pair> now = variables_.reported();
-    for (std::size_t i = 0; i < now.size(); ++i)
-        if (reported_.empty() || reported_[i] != now[i]) put_texts(output, 'S', {now[i].first, now[i].second});
-    reported_ = std::move(now);
+    if (std::string settings = variables_.key_of_plans(); reported_.empty() || settings != reported_settings_) {
+        reported_settings_ = std::move(settings);
+        std::vector<Variables::Pair> now = variables_.reported();
+        for (std::size_t i = 0; i < now.size(); ++i)
+            if (reported_.empty() || reported_[i] != now[i]) put_texts(output, 'S', {now[i].first, now[i].second});
+        reported_ = std::move(now);
+    }
     show_activity(nullptr);
     put_message(output, 'Z', savepoints_.empty() ? "I" : has_failed_ ? "E" : "T");
 }
@@ -378,6 +401,14 @@ std::int64_t Session::timeout_ms() const {
     return caller_.role == auth::Role::admin ? asked_ms : std::min(asked_ms, commons_.timeout_ms);
 }
 
+void Session::settle_caller() {
+    if (const bool is_careful = variables_.is_on("weir.careful"); is_careful || caller_.careful)
+        caller_.careful = is_careful;
+    const std::string customer = variables_.value(customer_variable);
+    caller_.streams =
+        customer.empty() ? key_scope_ : key_scope_.for_customers({customer}).value();  // set() has checked it
+}
+
 Checked<Job> Session::begin_job(bool needs_turn) {
     const std::int64_t now_us = commons_.clock.monotonic_us(), began_us = began_us_.value_or(now_us);
     began_us_ = began_us;
@@ -386,11 +417,7 @@ Checked<Job> Session::begin_job(bool needs_turn) {
     if (needs_turn) wanted_ = Need::turn;
     if (engine_ == nullptr || (needs_turn && engine_->kind() != Engine::Kind::query)) return Problem();
     wanted_ = Need::engine;
-    if (const bool is_careful = variables_.is_on("weir.careful"); is_careful || caller_.careful)
-        caller_.careful = is_careful;
-    const std::string customer = variables_.value(customer_variable);
-    caller_.streams =
-        customer.empty() ? key_scope_ : key_scope_.for_customers({customer}).value();  // set() has checked it
+    settle_caller();
     return Job{caller_,
                memory_,
                began_us,
@@ -408,6 +435,8 @@ Checked<Job> Session::begin_write(std::string_view target, bool keeps_worker) {
     for (const statement::HeldRows& rows : held_.all())
         names.insert(lower_ascii(rows.stream));
     statement::Write write{.target = {}, .keeps_worker = keeps_worker};
+    // Nothing else makes the check of a COMMIT's reads and the storing of its rows one step.
+    write.is_serial = target.empty() && isolation() == Isolation::serializable;
     for (const std::string& name : names)
         append_all(write.target, name, ' ');
     if (engine_ != nullptr && (engine_->kind() != Engine::Kind::write || write != write_)) engine_ = nullptr;

@@ -1,9 +1,11 @@
 // A client's session after its login: messages in, messages out. session.cc has the flow of messages, portals.cc
-// what each command does, changes.cc our own statements, and copying.cc COPY FROM.
+// what each command does, changes.cc our own statements, batches.cc statements with a kept plan, and copying.cc COPY
+// FROM.
 //
 // A simple query is a Parse, a Bind, a Describe and an Execute for each of its statements. A cursor is a portal. A
-// transaction does not isolate: every statement reads the newest data. It only holds the rows that it writes, and its
-// queries see them. A batch without BEGIN holds rows too, and ends with a Sync or with its simple query.
+// transaction has no snapshot: every statement reads the newest data. It holds the rows that it writes, and its queries
+// see them. Above READ COMMITTED, it fails if what it has read changes. A batch without BEGIN holds rows too, and ends
+// with a Sync or with its simple query.
 //
 // Owner: one thread at a time, which may block. The flag and the backend are for any thread.
 #pragma once
@@ -15,12 +17,15 @@
 #include "postgres/copy_reader.h"
 #include "postgres/engine.h"
 #include "postgres/held_inserts.h"
+#include "postgres/kept_plans.h"
 #include "postgres/script.h"
 #include "postgres/variables.h"
 #include "postgres/wire.h"
 #include "statement/copy_in.h"
+#include "statement/read_versions.h"
 #include "statement/write_turns.h"
 
+#include <array>
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
@@ -36,11 +41,13 @@ namespace weir::postgres {
 
 // What all sessions of a port share.
 struct Commons {
+    const statement::Context& context;
     Clock& clock;
     SpoolSpace& space;
+    SharedPlanning& planning;
     std::int64_t timeout_ms = 0, started_at_ms = 0;
     Budget memory{64 << 20};  // prepared statements, portals, savepoints, rows that wait, and large messages
-    obs::Counter statements = {}, errors = {}, rows = {};
+    obs::Counter statements = {}, errors = {}, rows = {}, planned = {};
 };
 
 class Session {
@@ -59,11 +66,15 @@ class Session {
     Session(Commons& commons, auth::Caller caller, std::shared_ptr<Backend> backend, Variables variables);
 
     // Handles the messages in `input`, and removes them. It runs at most one statement on `engine`, which may be null.
-    Need advance(Engine* engine);
+    // `is_on_loop`: it stops before anything but a batch or a Sync.
+    Need advance(Engine* engine, bool is_on_loop = false);
     void put_ready();  // ReadyForQuery
     void warn_of_initial_settings();
 
     bool has_input() const;  // with Need::input: `input` has something to handle
+    // With has_input(): it is the beginning of a batch, and the client has not yet asked for the answers.
+    bool gathers_batch();
+    bool is_quick() const;  // with has_input(): it is a small batch, which the loop may run
     bool is_copying() const { return copying_.has_value(); }
     std::string copy_progress() const;  // for the end of an error's message; empty: no COPY is running
 
@@ -87,6 +98,9 @@ class Session {
         std::vector<bool> is_open = {};  // of our own statement: the client has not given this parameter a type
         std::optional<std::vector<pgsql::Column>> columns = std::nullopt;  // those that the client may have been told
         Share share;
+        mutable KeptPlan kept = {};
+        mutable Share plan_share;
+        std::string parsed = {};  // of an unnamed statement that has come before: its key in `unnamed_`
     };
     struct HeldReads {
         std::vector<std::string> streams = {};  // whose held rows the translation reads (statement/held_query.h)
@@ -133,6 +147,9 @@ class Session {
         std::string batch = {};  // the rows that are read and not stored
         bool is_due = false, has_ended = false;
     };
+    struct Execution;
+    enum class BatchKind : std::uint8_t { reads, holds, stores };
+    enum class Isolation : std::uint8_t { read_committed, repeatable_read, serializable };
     using Done = std::vector<std::pair<std::string, std::int64_t>>;  // changes, and their rows
 
     // session.cc
@@ -140,6 +157,7 @@ class Session {
     Checked<> handle(const Message& message);
     Checked<> run_script(Script& script);
     Checked<> on_parse(const Message& message);
+    static Checked<std::vector<pgsql::Parameter>> parameters_of(const Prepared& prepared, const Message& bind);
     Checked<> on_bind(const Message& message);
     Checked<> on_describe(const Message& message);
     Checked<> on_sync();
@@ -151,6 +169,7 @@ class Session {
     void notify(WarningCode code, std::string text);                                    // as a NOTICE
     void put_warning(const char* severity, const char* state, const Warning& warning);  // whatever shows() says
     std::int64_t timeout_ms() const;
+    void settle_caller();  // by the variables
     // Without an engine it fails with an empty problem, and the step is repeated. So call it before changing anything.
     Checked<Job> begin_job(bool needs_turn = false);
     // The same for a step that may store the held rows, and those of `target` unless it is empty.
@@ -179,6 +198,9 @@ class Session {
     Checked<> set_variables(const Command& command);
     void roll_back_to(const Savepoint& savepoint);
     void end_transaction();
+    Isolation isolation() const;  // read_committed outside of a block
+    // Before a statement reads. Returns whether its transaction must not see changes, and has read the same before.
+    Checked<bool> note_reads(const Job& job, std::span<const std::string> relations);
 
     // changes.cc
     // An INSERT ... VALUES that is too long for one statement becomes several, and all but the first go to `further`.
@@ -193,7 +215,6 @@ class Session {
     // `has_constant_query`: the query of an INSERT may read no stream, table or view.
     Checked<> check_may_change(const Command& command, bool has_constant_query = true) const;
     Checked<> run_own(Portal& portal, std::string& tag);
-    Checked<> run_index(const Command& command);
     // Returns how many were stored, if that has happened at once and they were the only ones.
     Checked<std::optional<std::int64_t>> hold(Engine& engine, const Job& job, statement::HeldRows rows);
     Checked<> store_held();  // calls begin_job() if there are rows
@@ -203,11 +224,30 @@ class Session {
                                          pgsql::Translation& translation);
     Checked<std::vector<const statement::HeldRows*>> rows_of(const HeldReads& reads) const;
     bool misses_held_rows(const Engine& engine, const HeldReads& reads) const;
-    void notify_of_held_rows();  // for a statement that reads
+    Checked<> check_shows_held_rows(Engine& engine, const Job& job, const Portal& portal) const;
     Checked<> check_sees_held_rows(const Engine& engine, const Portal& portal);
     void note_done(const std::string& what, std::int64_t rows);
-    std::string done_text() const;                     // for the end of an error's message
-    void warn_of_changes_after(std::uint64_t number);  // for a ROLLBACK
+    std::string done_text() const;  // for the end of an error's message
+    // For a ROLLBACK: if something stays, it returns an error for the end of the ROLLBACK, or warns after another
+    // error.
+    Checked<> check_changes_after(std::uint64_t number);
+
+    // batches.cc
+    std::shared_ptr<const Prepared> planned_statement(
+        std::string_view bytes) const;  // of a Parse or Bind; null: no plan
+    bool begins_batch(std::string_view bytes) const;
+    std::optional<Execution> execution_at(std::string_view bytes) const;
+    std::optional<BatchKind> batch_kind(const Prepared& prepared) const;  // nothing: it needs the general way
+    // `size` gets how many bytes it has handled. If that is none, it sets `general_bytes_`.
+    Checked<> run_batch(std::string_view bytes, bool may_wait_for_input, std::size_t& size);
+    std::optional<std::int64_t> run_planned(statement::RowBatch& batch, statement::RowTools& tools,
+                                            const Execution& execution);
+    Checked<bool> keep_batch(statement::RowBatch& batch, bool stores);
+    // Some drivers parse the unnamed statement for each execution. Returns the same one from before if its plan still
+    // holds. Otherwise `parsed` gets its key if it has come before.
+    std::shared_ptr<const Prepared> parsed_before(const Message& parse, std::string& parsed);
+    // After a statement that had no warning. `catalog` is SharedPlanning::catalog() from before it ran.
+    void keep_plan(Engine& engine, const Job& job, const Portal& portal, const std::shared_ptr<const void>& catalog);
 
     // copying.cc
     Checked<std::vector<pgsql::Column>> copied_columns(const Job& job, const Command& command);
@@ -225,12 +265,17 @@ class Session {
     Budget memory_;
     Variables variables_;
     std::vector<Variables::Pair> reported_;
+    std::string reported_settings_;  // Variables::key_of_plans() at that time
     std::map<std::string, std::shared_ptr<const Prepared>, std::less<>> prepared_;
+    std::map<std::string, std::shared_ptr<const Prepared>, std::less<>> unnamed_;  // with plans, by text and types
+    std::array<std::size_t, 64> unnamed_hashes_{};                                 // of recent ones
     std::map<std::string, std::shared_ptr<Portal>, std::less<>> portals_;
     std::vector<Savepoint> savepoints_;  // empty: no transaction is open
     HeldInserts held_{memory_};
+    statement::ReadVersions reads_;
     Done done_, lasting_;            // of this batch, and of this transaction
     std::uint64_t last_change_ = 0;  // its number among portals and savepoints
+    std::uint64_t last_copy_ = 0;    // the same for a COPY that has succeeded; 0: this transaction has none
     bool ends_batch_ = false;        // the present statement is known to be its last
     std::uint64_t last_number_ = 0;
     bool has_failed_ = false;   // the open transaction
@@ -239,6 +284,8 @@ class Session {
     std::optional<Sending> sending_;
     std::optional<Copying> copying_;
     std::size_t copy_data_left_ = 0;        // of the CopyData that has begun. After an error it is dropped
+    std::size_t general_bytes_ = 0;         // at the beginning of the input, which a batch has declined
+    std::size_t gathered_bytes_ = 0;        // of the input, that gathers_batch() has looked at
     Need wanted_ = Need::engine;            // by a step that has failed with an empty problem
     statement::Write write_;                // what it last wanted an engine for
     Engine* engine_ = nullptr;              // during advance()

@@ -46,11 +46,13 @@ Checked<> Spool::end_block() {
 
 Checked<> Spool::write_to_file() {
     const std::uint64_t offset = in_file_.size();
-    if (!descriptor_.resize(1) || !in_file_.resize(offset + buffer_.size()))
-        return Problem{
-            "53400",
-            "results that clients have not read yet exceed postgres.spool_bytes, or are too many; select fewer "
-            "rows, close open cursors, or raise the setting"};
+    if (!descriptor_.resize(1))
+        return Problem{"53400", concat("results that clients have not read yet are in ", space_.files.max,
+                                       " files, which is the limit; close open cursors")};
+    if (!in_file_.resize(offset + buffer_.size()))
+        return Problem{"53400",
+                       "results that clients have not read yet exceed postgres.spool_bytes; select fewer rows, close "
+                       "open cursors, or raise the setting"};
     if (const auto free = space_.disk.free_bytes(space_.folder); free && free.value() < disk_reserve_bytes)
         return spool_failure({Errc::disk_full, "less than 512 MiB are free; select fewer rows"});
     if (file_ == nullptr) {

@@ -285,6 +285,15 @@ std::int64_t Variables::timeout_ms() const {
     return duration_ms(value("statement_timeout")).value_or(0);
 }
 
+std::string Variables::key_of_plans() const {
+    std::string all;
+    for (const Values* values : {&local_, &session_})
+        for (const auto& [key, text] : *values)
+            append_all(all, key, '\0', key == customer_variable ? std::string_view(text.empty() ? "" : "any") : text,
+                       '\0');
+    return all;
+}
+
 std::size_t Variables::bytes() const {
     std::size_t sum = 0;
     for (const Values* values : {&local_, &session_, &initial_})

@@ -49,6 +49,8 @@ class Variables {
     TextStyle text_style() const;
     std::int64_t timeout_ms() const;  // 0: none is set
     std::size_t bytes() const;
+    // Changes with every value that is set, except that all customers count as one.
+    std::string key_of_plans() const;
 
   private:
     using Values = std::map<std::string, std::string, std::less<>>;  // by the name in lower case

@@ -675,9 +675,16 @@ void Admission::admit_records(StreamState& state, IngestRequest& request, Ingest
         admit_batch(state, request, outcome, wait_on);
     else
         admit_events(state, request, outcome, wait_on);
-    if (const std::int64_t to = state.partitions[0].next_offset; !request.mark.empty() && to > from)
+    const std::int64_t to = state.partitions[0].next_offset;
+    if (to == from) return;
+    if (!request.mark.empty())
         pending_->add_section(
             log::encode_section(log::Mark{log::Mark::Kind::rows, request.mark, state.stream->id, {from, to}}));
+    if (const std::optional<RowsRead>& read = request.rows_read; read && !read->erasure.empty())
+        pending_->add_section(log::encode_section(log::Erase{.flow = state.stream->id,
+                                                             .step = log::Erase::Step::tombstones,
+                                                             .author = {read->erased_by, read->erasure},
+                                                             .changes = {from, to}}));
 }
 
 void Admission::admit(IngestRequest&& request) {

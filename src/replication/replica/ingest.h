@@ -184,6 +184,9 @@ struct RowsRead {
     LogIndex at = {};
     bool is_whole_table = false;  // a later change of any other row refuses them too
     std::string deletion = {};    // a DELETE or UPDATE for the archive. The intake copies it into IngestRequest::mark
+    // A DELETE without its values, and the name of its key. With it, each deletion among the events also erases the
+    // history of its row (definitions/erased_keys.h). Needs format 11.
+    std::string erasure = {}, erased_by = {};
 };
 
 // Values for IngestRequest::hold_ms. Both are below the timeouts of the doors (30 s) and of a node that relays a

@@ -94,7 +94,9 @@ std::string encode_request(const IngestRequest& request) {
     out.u8(static_cast<std::uint8_t>(events.reader));
     out.u32(masks_print(request.stream->schema));
     out(request.rows_read ? request.rows_read->at : LogIndex());
-    out.flags(request.rows_read && request.rows_read->is_whole_table, !request.rows_read);
+    const bool erases = request.rows_read && !request.rows_read->erasure.empty();
+    out.flags(request.rows_read && request.rows_read->is_whole_table, !request.rows_read, erases);
+    if (erases) out(request.rows_read->erasure, request.rows_read->erased_by);
     out(request.is_public, request.mark, request.hold_ms);
     return bytes;
 }
@@ -149,8 +151,9 @@ Result<IngestRequest> decode_request(std::string_view bytes, const StreamNamed& 
     const std::uint32_t masks = in.at_end() ? 0 : in.u32();
     if (in.left() > 1) {  // a single byte is `is_public`
         RowsRead read{LogIndex(in.u64())};
-        bool is_absent = false;
-        in.flags(read.is_whole_table, is_absent);
+        bool is_absent = false, erases = false;
+        in.flags(read.is_whole_table, is_absent, erases);
+        if (erases) in(read.erasure, read.erased_by);
         if (!is_absent) request.rows_read = std::move(read);
     }
     if (!in.at_end()) request.is_public = in.u8() != 0;

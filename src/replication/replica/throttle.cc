@@ -146,7 +146,10 @@ std::int64_t Throttle::backlog_us_through(Totals through) const {
     const double cpu_us = static_cast<double>(through.measured_ns - applied_.measured_ns) / 1000;
     const auto work = static_cast<double>(through.work - applied_.work);
     const double us = recent_work_ == 0 ? 0 : work * recent_us_ / recent_work_;
-    return static_cast<std::int64_t>(std::min(std::max(us, cpu_us), 1e15));
+    const auto cost = costs_->find(largest_stream_);
+    const double allowed_work = cost == costs_->end() ? 0 : std::min(2 * cost->second.scattered_ns, scattered_work_max);
+    const double counted_share = work > allowed_work ? 1 - allowed_work / work : 0;
+    return static_cast<std::int64_t>(std::min(std::max(us, cpu_us) * counted_share, 1e15));
 }
 
 std::int64_t Throttle::release(std::int64_t now_us, std::uint64_t held_bytes) {

@@ -8,6 +8,10 @@
 // backlog's time is its work at apply's recent rate. So a stall of apply slows nobody until that much work has piled
 // up.
 //
+// A view with millions of groups changes a page for almost every row, unless its row commits are large. A short backlog
+// would keep them small, and so make it slower still. Therefore the backlog may be longer by what two commits spend on
+// such pages (the one that runs, and the next), up to eight seconds.
+//
 // The cost of a new flow is unknown at first, and minutes of work can be admitted in a moment. So until enough events
 // have been measured, a stream's requests are held while its backlog has more events than were measured. The number of
 // measured events doubles with each row commit. A few events are always admitted. More are admitted behind another
@@ -34,6 +38,7 @@ class Throttle {
   public:
     static constexpr std::int64_t backlog_us_max = 2'000'000, admitted_backlog_us_max = 3'000'000;
     static constexpr std::int64_t delay_us_max = 5'000'000;  // from a request's arrival; the doors wait for 30 s
+    static constexpr double scattered_work_max = 8e9;
     // Apply may defer a backlog this small on purpose, so the time that it takes says nothing about apply's rate.
     static constexpr std::uint64_t backlog_bytes_min = 256 * limits::kib, backlog_measured_ns_min = 100'000'000;
     // The backlog that a stream may have before its cost is known: always, and behind another stream's import.

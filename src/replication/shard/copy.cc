@@ -204,7 +204,7 @@ std::string CopyRequest::encode() const {
 Result<CopyRequest> CopyRequest::decode(std::string_view bytes) {
     WireReader in(bytes);
     CopyRequest request{static_cast<Kind>(in.u8()), std::string(in.bytes()), LogIndex(in.u64()), in.u32(), in.u64()};
-    if (!in.ok() || !in.at_end() || request.kind < Kind::open || request.kind > Kind::find_segment ||
+    if (!in.ok() || !in.at_end() || request.kind < Kind::open || request.kind > Kind::open_backup ||
         request.name.size() > copy_name_bytes_max)
         return Error{Errc::invalid_argument, "this is not a request of `weir backup create`, or of another version"};
     return request;

@@ -60,6 +60,7 @@ struct CopyRequest {
         // These need no copy (heal.h).
         read_segment,  // of the segment with the path `name`, inflated: `file` bytes, or copy_piece_bytes if that is 0
         find_segment,  // answer: the name and size of the segment that has `offset`, in the folder `name`
+        open_backup,   // as open, after open rounds of erasure. A node asks only itself for this
     };
     Kind kind = Kind::open;
     std::string name;  // of this copy, chosen by the receiver

@@ -31,7 +31,8 @@ Result<std::string> CopyServer::answer(const CopyRequest& request) {
         return answer_healer(disk_, shard_dir(options_.data_dir, options_.shard), request);
     const auto copy = std::ranges::find(copies_, request.name, &Copy::name);
     if (copy != copies_.end()) copy->asked_us = clock_.monotonic_us();
-    if (request.kind == CopyRequest::Kind::open || request.kind == CopyRequest::Kind::open_with_log)
+    if (request.kind == CopyRequest::Kind::open || request.kind == CopyRequest::Kind::open_with_log ||
+        request.kind == CopyRequest::Kind::open_backup)
         return open(copy, request);
     if (copy == copies_.end())
         return Error{Errc::not_found,
@@ -53,6 +54,24 @@ Error CopyServer::refuse_damaged(Error error, const Copy& copy) const {
     return error;
 }
 
+// A backup waits for the DELETEs that came before its first request, but not for ever: an erasure can itself wait for
+// disk space. The backup then has the round, and a node that is restored from it finishes that.
+bool CopyServer::awaits_erasure(const std::string& name) {
+    constexpr std::int64_t erasure_patience_us = 120'000'000;
+    constexpr std::size_t backups_max = 100;
+    if (!shard_.hurry_erasure) return false;
+    const std::int64_t now_us = clock_.monotonic_us();
+    if (!backups_.contains(name)) {
+        if (backups_.size() >= backups_max)
+            backups_.erase(std::ranges::min_element(backups_, {}, [](const auto& one) { return one.second.since_us; }));
+        backups_[name] = {shard_.hurry_erasure(), now_us};
+    }
+    const Backup& backup = backups_.at(name);
+    if (shard_.erased() < backup.deletion && now_us - backup.since_us < erasure_patience_us) return true;
+    backups_.erase(name);
+    return false;
+}
+
 Result<std::string> CopyServer::open(Copies::iterator copy, const CopyRequest& request) {
     Error preparing{Errc::building, "the copy is being prepared"};
     if (copy != copies_.end()) {
@@ -62,6 +81,7 @@ Result<std::string> CopyServer::open(Copies::iterator copy, const CopyRequest& r
     }
     const LogIndex committed = shard_.committed();
     if (committed < request.at_least || committed.value == 0) return preparing;
+    if (request.kind == CopyRequest::Kind::open_backup && awaits_erasure(request.name)) return preparing;
     const std::int64_t now_us = clock_.monotonic_us();
     if (copies_.size() >= copies_max) {
         const auto oldest = std::ranges::min_element(copies_, {}, &Copy::asked_us);
@@ -80,7 +100,7 @@ Result<std::string> CopyServer::open(Copies::iterator copy, const CopyRequest& r
         return Error{Errc::disk_full, "the server's disk has no room to prepare a copy: free some space there"};
     TRY(disk_.make_dirs(dir_of(++last_number_)));
     copies_.push_back({request.name, last_number_, now_us});
-    const auto& order = request.kind == CopyRequest::Kind::open ? shard_.order : shard_.order_with_log;
+    const auto& order = request.kind == CopyRequest::Kind::open_with_log ? shard_.order_with_log : shard_.order;
     order(last_number_, {&disk_, dir_of(last_number_), committed, nullptr});
     return preparing;
 }

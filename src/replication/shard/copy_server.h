@@ -38,6 +38,9 @@ class CopyServer {
         std::function<void(std::uint64_t number, apply::CopyOrder&&)> order_with_log = nullptr;
         // Null: the state store is no file, and the content is not checked.
         std::function<void(const Error&)> damaged = nullptr;
+        // Returns the last DELETE by whole keys, and asks for its round (definitions/erased_keys.h). Null: none waits.
+        std::function<LogIndex()> hurry_erasure = nullptr;
+        std::function<LogIndex()> erased = nullptr;  // the last DELETE whose bytes have left this node
     };
     CopyServer(Options options, os::Disk& disk, Clock& clock, Shard shard)
         : options_(std::move(options)), disk_(disk), clock_(clock), shard_(std::move(shard)) {}
@@ -66,6 +69,7 @@ class CopyServer {
     using Copies = std::list<Copy>;
 
     Result<std::string> open(Copies::iterator copy, const CopyRequest& request);
+    bool awaits_erasure(const std::string& name);
     Result<CopyManifest> list_files(Copy& copy, apply::CopyPoint point, std::vector<log::RecoveredEntry> rest);
     Error refuse_damaged(Error error, const Copy& copy) const;
     Status sum_piece(Copy& copy);
@@ -77,6 +81,11 @@ class CopyServer {
     Clock& clock_;
     Shard shard_;
     Copies copies_;
+    struct Backup {  // it waits for an erasure
+        LogIndex deletion;
+        std::int64_t since_us = 0;
+    };
+    std::map<std::string, Backup> backups_;
     std::uint64_t last_number_ = 0;
     // Of the segments in the last copy, by path. A segment only grows, so its size tells whether it has changed.
     std::map<std::string, CopyManifest::File> segments_;

@@ -10,13 +10,14 @@
 namespace weir::shard {
 namespace {
 
-constexpr std::uint64_t reserve_parts = 16;
+constexpr std::uint64_t reserve_parts = 16, last_parts = 4;
 
 bool is_dropping_section(const log::Section& section) {
     // The next three are the entries of a DELETE of dead letters, or of the rows of a table.
     if (const auto* put = std::get_if<log::ObjectPut>(&section)) return put->kind == apply::deletion_kind_name;
     if (const auto* erase = std::get_if<log::Erase>(&section))
-        return erase->step == log::Erase::Step::hidden_events || erase->step == log::Erase::Step::keyed_rows;
+        return erase->step == log::Erase::Step::hidden_events || erase->step == log::Erase::Step::keyed_rows ||
+               erase->step == log::Erase::Step::whole_keys;
     if (const auto* remove = std::get_if<log::Remove>(&section)) return remove->partition == dead_letter_partition;
     if (const auto* define = std::get_if<log::DefineStream>(&section)) return define->version > 1 && !define->rebuild;
     return std::holds_alternative<log::DropStream>(section) || std::holds_alternative<log::DropView>(section) ||
@@ -47,9 +48,10 @@ void DiskReserve::give() {
         {{"free_bytes", std::to_string(free_bytes.value())}, {"given_up", path()}, {"bytes", std::to_string(bytes_)}});
 }
 
-bool DiskReserve::give_part() {
-    is_kept_ = false;
+bool DiskReserve::give_part(bool is_for_statement) {
     const std::uint64_t part_bytes = bytes_ / reserve_parts;
+    if (!is_for_statement && held_bytes() < (last_parts + 1) * part_bytes) return false;
+    is_kept_ = false;
     bool has_given = false;
     if (auto listed = disk_.list(inodes_dir())) {
         std::vector<std::string>& names = listed.value();
@@ -68,14 +70,29 @@ void DiskReserve::keep() {
     const auto free_bytes = disk_.free_bytes(dir_);
     if (!free_bytes || free_bytes.value() < free_bytes_min_ + bytes_) return;
     is_kept_ = true;
-    if (!take()) is_kept_ = false;
+    if (!take(bytes_)) is_kept_ = false;
 }
 
-Status DiskReserve::take() {
+void DiskReserve::keep_last_parts() {
+    if (is_kept_ || bytes_ == 0) return;
+    const std::uint64_t part_bytes = bytes_ / reserve_parts, held = held_bytes();
+    const auto free_bytes = disk_.free_bytes(dir_);
+    if (!free_bytes) return;
+    const std::uint64_t wanted = std::min(last_parts, (held + free_bytes.value()) / part_bytes) * part_bytes;
+    if (wanted > held) (void)take(wanted);
+}
+
+std::uint64_t DiskReserve::held_bytes() {
+    const auto file = disk_.open(path(), os::OpenMode::read);
+    const auto size = file ? file.value()->size() : file.error();
+    return size ? size.value() : 0;
+}
+
+Status DiskReserve::take(std::uint64_t bytes) {
     TRY(disk_.make_dirs(inodes_dir()));
-    for (std::uint64_t i = 0; i < bytes_ / os::bytes_per_inode; i++)
+    for (std::uint64_t i = 0; i < bytes / os::bytes_per_inode; i++)
         TRY(disk_.open(concat(inodes_dir(), "/", i), os::OpenMode::create));
-    return TRY(disk_.open(path(), os::OpenMode::create))->allocate(bytes_);
+    return TRY(disk_.open(path(), os::OpenMode::create))->allocate(bytes);
 }
 
 }  // namespace weir::shard

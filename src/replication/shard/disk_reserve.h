@@ -2,6 +2,9 @@
 // files in <data>/weir.inodes. A start needs it, because SQLite cannot open a database without writing beside it. So
 // does a DROP, which frees nothing until its entry, its rows and a checkpoint are written.
 //
+// Another program may take whatever is given up. So the last quarter is only for a start and for a user's statement,
+// and is taken back from any free space.
+//
 // Any thread may call it. If two calls overlap, the reserve may be smaller or larger for a while.
 #pragma once
 
@@ -30,14 +33,17 @@ class DiskReserve {
     void give();
     // After a write found no room. Only a part goes, because whoever filled the disk may take what is left over.
     // False: nothing is left.
-    bool give_part();
+    bool give_part(bool is_for_statement);
     // Now and then, while the node runs: makes it whole again once there is room.
     void keep();
+    // The same for as much of the last quarter as fits, while no statement needs it.
+    void keep_last_parts();
 
   private:
     std::string path() const { return dir_ + "/weir.reserve"; }
     std::string inodes_dir() const { return dir_ + "/weir.inodes"; }
-    Status take();
+    Status take(std::uint64_t bytes);
+    std::uint64_t held_bytes();
 
     os::Disk& disk_;
     std::string dir_;

@@ -5,10 +5,12 @@
 #include "base/text.h"
 #include "binder/tokens.h"
 #include "definitions/archive_objects.h"
+#include "definitions/erased_keys.h"
 #include "definitions/sink_holds.h"
 #include "durable/look.h"
 #include "durable/parts.h"
 #include "log/section_effects.h"
+#include "log/staging.h"
 #include "obs/log.h"
 #include "os/bell.h"
 #include "os/inbox.h"
@@ -265,7 +267,7 @@ class Shard final : public LocalShard {
     Status run_apply();
     Status take_apply_messages(bool may_look_ahead);
     apply::Awaited await_room(std::uint64_t wanted_bytes);
-    void stop_flow(log::StopFlow stop, std::int64_t append_ms);
+    bool stop_flow(log::StopFlow stop, std::int64_t append_ms);
     bool is_awaited() const { return awaited_ > visible().value; }
     Result<std::int64_t> settle_rows(bool is_drained);
     void checkpoint_thread();
@@ -278,6 +280,7 @@ class Shard final : public LocalShard {
     void add_refused_need(apply::DiskShortfall own, VoterDisks& voters);
     void look_for_room(const replica::FlushJob::Item& item);
     bool makes_room() const { return frees_at_ > checkpointed().value; }
+    bool has_open_drop() const { return last_drop_ > checkpointed().value || frees_rows_; }
     replica::DiskRoom disk_room() const;
     replica::Readers readers_of(ObjectId stream);
     replica::SinkHolds sink_holds();
@@ -297,6 +300,7 @@ class Shard final : public LocalShard {
     std::vector<ApplyMessage> apply_messages_;
     std::atomic<std::uint64_t> frees_at_{0};  // the last entry that frees disk space
     std::atomic<std::uint64_t> last_drop_{0};
+    std::atomic<bool> frees_rows_{false};  // of a view or table that was dropped
     // The free space that the last request that did not fit would have needed, and the time at which that need expires.
     std::atomic<std::uint64_t> free_bytes_wanted_{0};
     std::atomic<std::int64_t> free_bytes_wanted_until_us_{0};
@@ -374,6 +378,7 @@ class Shard final : public LocalShard {
     std::int64_t compactions_due_us_ = 0, disk_cuts_due_us_ = 0;
     std::atomic<bool> holds_requests_{false}, delays_answers_{false};
     std::atomic<std::size_t> compactions_proposed_{0};  // and not applied yet
+    std::atomic<bool> backup_awaits_round_{false};
     os::Snapshot<apply::DiskShortfall> shortfall_{std::make_shared<apply::DiskShortfall>()};
     os::Snapshot<VoterDisks> voters_disks_{std::make_shared<VoterDisks>()};
 };
@@ -396,7 +401,16 @@ Status Shard::open(obs::Metrics& metrics,
             .order = [this](std::uint64_t number, apply::CopyOrder&& order) { order_copy(number, std::move(order)); },
             .order_with_log = [this](std::uint64_t number,
                                      apply::CopyOrder&& order) { order_copy_with_log(number, order); },
-            .damaged = [this](const Error& error) { suspect(error); }});
+            .damaged = [this](const Error& error) { suspect(error); },
+            .hurry_erasure =
+                [this] {
+                    const auto present = definitions_.get();
+                    if (!present) return LogIndex();
+                    const LogIndex last = apply::ErasureRound::of(*present->objects).last_deletion;
+                    if (applier_->counters().erased_index < last.value) backup_awaits_round_ = true;
+                    return last;
+                },
+            .erased = [this] { return LogIndex(applier_->counters().erased_index); }});
     scrubber_ = std::make_unique<Scrubber>(scrubbed_shard(), disk_, clock_);
     // A log that lost its end is refused before it is gone on with: what can still be saved of it stands behind that
     // end.
@@ -635,7 +649,9 @@ apply::Applier::Outputs Shard::applier_outputs(
         });
     };
     out.await_room = [this](std::uint64_t wanted_bytes) { return await_room(wanted_bytes); };
-    out.flow_must_stop = [this](const log::StopFlow& stop, std::int64_t append_ms) { stop_flow(stop, append_ms); };
+    out.flow_must_stop = [this](const log::StopFlow& stop, std::int64_t append_ms) {
+        return stop_flow(stop, append_ms);
+    };
     out.clear_log = [this](LogIndex purge, bool is_urgent) { return clear_log(purge, is_urgent); };
     out.repair_run = [this](apply::RepairJob&& job) {
         repair_thread_ = os::start_thread("weir-repair", [this, job = std::move(job)] {
@@ -972,7 +988,7 @@ apply::Awaited Shard::await_room(std::uint64_t wanted_bytes) {
     return {&unapplied_, std::ranges::any_of(apply_messages_, is_done)};
 }
 
-void Shard::stop_flow(log::StopFlow stop, std::int64_t append_ms) {
+bool Shard::stop_flow(log::StopFlow stop, std::int64_t append_ms) {
     const auto propose_early = [&](const log::Section& section) {
         replica::message::Control control = replica::control_of(section, /*alone=*/true);
         control.early_append_ms = append_ms;
@@ -980,11 +996,15 @@ void Shard::stop_flow(log::StopFlow stop, std::int64_t append_ms) {
     };
     if (applier_->format() < since::stops_for_disk) {
         // A single node raises the format when its replay has ended, and this one would never end.
-        if (options_.raises_format_to < since::stops_for_disk) return;
+        if (options_.raises_format_to < since::stops_for_disk) {
+            const auto has_room = [](const apply::VoterDisk& voter) { return voter.is_present && !voter.is_full; };
+            return raft_->leads() && !admission_->ready() && std::ranges::none_of(*voters_disks_.get(), has_room);
+        }
         propose_early(log::RaiseFormat{*options_.raises_format_to});
     }
     if (options_.replication) stop.node = options_.replication->name;
     propose_early(stop);
+    return false;
 }
 
 Status Shard::take_apply_messages(bool may_look_ahead) {
@@ -1067,6 +1087,7 @@ Status Shard::run_apply() {
         last_checkpoint_made_ = is_last && applier_->checkpoint_is_current();
         waits_for_disk_space_ = applier_->disk_space_wanted() > 0;
         ids_are_damaged_ = applier_->ids_are_damaged();
+        frees_rows_ = applier_->frees_rows();
     }
     // What the last checkpoint tells readers of its runs waits for a row commit.
     if (!applier_->recovered() || !applier_->checkpoint_is_current()) return {};
@@ -1076,12 +1097,17 @@ Status Shard::run_apply() {
 void Shard::propose_compactions() {
     if (!admission_->ready() || compactions_proposed_ > 0 || clock_.monotonic_us() < compactions_due_us_) return;
     compactions_due_us_ = clock_.monotonic_us() + compactions_every_us;
-    if (disk_full() || admission_->board().is_held) return;
-    for (const log::Compact& compact : applier_->due_compactions(append_clock_ms())) {
+    if (disk_full()) return;
+    const auto propose = [this](const log::Section& section) {
         compactions_proposed_++;
-        tell_admission(replica::message::Control{log::encode_section(compact),
+        tell_admission(replica::message::Control{log::encode_section(section),
                                                  [this](LogIndex, const Status&) { compactions_proposed_--; }});
-    }
+    };
+    // A hold keeps what would expire. It does not keep what a DELETE has removed.
+    if (!admission_->board().is_held) std::ranges::for_each(applier_->due_compactions(append_clock_ms()), propose);
+    const std::optional<std::int64_t> round_ms = applier_->open_round_ms();
+    if (round_ms && (backup_awaits_round_.exchange(false) || append_clock_ms() - *round_ms >= apply::erasure_round_ms))
+        propose(log::Erase{log::staging_stream, log::Erase::Step::round});
 }
 
 void Shard::propose_disk_cuts() {
@@ -1123,7 +1149,7 @@ void Shard::add_refused_need(apply::DiskShortfall own, VoterDisks& voters) {
 
 // For an entry that frees disk space. Column files go after the reserve, because they can be written again.
 bool Shard::give_room() {
-    if (disk_reserve_.give_part()) return true;
+    if (disk_reserve_.give_part(has_open_drop())) return true;
     const auto has_columns = disk_.exists(dir_ + "/columns");
     return has_columns && has_columns.value() && disk_.remove_tree(dir_ + "/columns");
 }
@@ -1162,7 +1188,8 @@ bool Shard::wait_for_disk_space(const char* who, const std::string& why) {
 // ends.
 bool Shard::commit_waits(const std::string& why) {
     if (!started_) return false;
-    if (applier_ && applier_->frees_rows() && give_room()) return true;
+    frees_rows_ = applier_ && applier_->frees_rows();
+    if (frees_rows_ && give_room()) return true;
     waits_for_disk_space_ = true;
     return wait_for_disk_space("apply_waits_for_disk", why);
 }
@@ -1185,6 +1212,7 @@ void Shard::checkpoint_thread() {
         checkpoint_inbox_.wait_for(std::chrono::seconds(1));
         flusher_->flush_synced();
         disk_reserve_.keep();
+        if (recovered_ && !has_open_drop()) disk_reserve_.keep_last_parts();
         for (auto& job : checkpoint_inbox_.drain()) {
             if (const Status whole = check_databases(); !whole) return fail("checkpoint", whole.error());
             auto done = apply::run_checkpoint(*checkpoint_disk_, *state, std::move(job));

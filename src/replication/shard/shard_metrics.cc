@@ -76,6 +76,8 @@ void register_metrics(obs::Metrics& metrics, const MetricSources& of) {
             apply.from_wal);
     counter("weir_apply_records_decoded_again_total", "Events that were parsed a second time, from the log.",
             apply.decoded_again);
+    counter("weir_apply_records_from_column_files_total", "Events that builds and repairs read from column files.",
+            apply.from_column_files);
     counter("weir_apply_unplanned_decodes_total", "Events parsed once more for a column that a flow's plan lacks.",
             apply.unplanned_decodes);
     counter("weir_row_commits_total", "SQLite transactions of view rows.", apply.row_commits);

@@ -1,11 +1,13 @@
 #include "adapters/meaning.h"
 
+#include "base/encodings.h"
 #include "base/json.h"
 #include "base/number_text.h"
 #include "base/text.h"
 #include "record/exact_number.h"
 #include "record/subtypes.h"
 
+#include <algorithm>
 #include <array>
 #include <cmath>
 #include <limits>
@@ -155,12 +157,52 @@ const std::string& present_name_of(const Column& column) {
     return column.new_name.empty() ? column.name : column.new_name;
 }
 
+// A table that is altered later loses what its owner has given up, and an older sink keeps the form of its output.
+bool must_keep_all(const Sink& sink) {
+    return sink.created_in >= since::sinks_refuse_losses && sink.known_columns->empty();
+}
+
+std::string selection_advice(const Sink& sink, const std::string& columns) {
+    return concat("and use RESUME SINK ", sink.name, ". If you mean that, let the sink read a ",
+                  sink.relation.kind == Relation::Kind::events ? "derived stream" : "materialized view", " of SELECT ",
+                  columns, " FROM ", in_sql_quotes(sink.relation_name, '"'));
+}
+
 }  // namespace
+
+Status check_columns_meet(const Sink& sink, const std::vector<std::size_t>& lacked,
+                          const std::vector<std::string>& unfilled) {
+    if (lacked.empty() || unfilled.empty() || !must_keep_all(sink)) return {};
+    std::vector<std::string> kept, lost;
+    for (std::size_t c = 0; c < sink.relation.columns.size(); c++) {
+        const std::string& name = present_name_of(sink.relation.columns[c]);
+        if (std::ranges::count(lacked, c) > 0)
+            lost.push_back(name);
+        else
+            kept.push_back(in_sql_quotes(name, '"'));
+    }
+    return make_error(Errc::unsupported, "has no column for ", join_with(lost, ", "), ", and nothing fills its own ",
+                      join_with(unfilled, ", "), ". Those values would be lost, so rename or add the columns ",
+                      selection_advice(sink, kept.empty() ? "..." : join_with(kept, ", ")));
+}
 
 Result<std::string> check_pair(const Sink& sink, const Column& from, const std::string& name, const TargetType& to) {
     const char* const kind = misfitting_kind(from, to.domain);
-    const bool rounds = from.subtype == record::Subtype::decimal && !from.has_any_scale &&
-                        to.domain == Domain::number && to.places && *to.places < from.scale;
+    const bool rounds =
+        from.subtype == record::Subtype::decimal && to.domain == Domain::number && to.places && *to.places < from.scale;
+    if (rounds && must_keep_all(sink)) {
+        std::vector<std::string> columns;
+        for (const Column& column : sink.relation.columns) {
+            const std::string quoted = in_sql_quotes(present_name_of(column), '"');
+            columns.push_back(column.name != from.name
+                                  ? quoted
+                                  : concat("CAST(round(", quoted, ", ", *to.places, ") AS DECIMAL(38, ",
+                                           std::max(*to.places, 0), ")) AS ", quoted));
+        }
+        return make_error(Errc::unsupported, "has the type ", to.name, " in the column ", name,
+                          ", so its values would be rounded. Give it more places ",
+                          selection_advice(sink, join_with(columns, ", ")));
+    }
     if (rounds) return concat("the column ", name, " has the type ", to.name, ", so its values are rounded");
     if (kind == nullptr) return std::string();
     // This is only a warning, because the number may really be seconds.

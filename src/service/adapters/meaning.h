@@ -51,6 +51,11 @@ struct TargetType {
 // misread every value of `from`; the message continues "the table T". A sink from before format 8 gets a warning
 // instead, because its owner may rely on how the target reads the values.
 Result<std::string> check_pair(const Sink& sink, const Column& from, const std::string& name, const TargetType& to);
+// `lacked` are the positions of the relation's columns for which the table has none, and `unfilled` the table's columns
+// that nothing fills. With both, the names may be misspelt. With only the first, the table's owner has chosen columns.
+// Errors: unsupported, for a sink that is about to write for the first time; the message continues "the table T".
+Status check_columns_meet(const Sink& sink, const std::vector<std::size_t>& lacked,
+                          const std::vector<std::string>& unfilled);
 
 // Compares values during a verification, and collects what it could not compare fully. Owner: one thread.
 class MeaningCheck {

@@ -60,6 +60,7 @@ struct Column {
     std::vector<record::ColumnPath> further_paths = {};  // as in record::Column
     std::string new_type = {};   // of keyed rows: its declared type, if the sink has written it with another one
     bool has_any_scale = false;  // of a decimal: its type names none, so `scale` is only what files give it
+    bool is_local = false;       // of a timestamp: it has no time zone, so it is no instant
 };
 inline constexpr int clickhouse_places_max = 30;  // of such a decimal
 

@@ -2,6 +2,7 @@
 
 #include "base/ascii.h"
 #include "base/format_rules.h"
+#include "base/text.h"
 #include "binder/reads.h"
 #include "catalog/flow_faults.h"
 #include "catalog/refresh_faults.h"
@@ -28,7 +29,7 @@ std::string oversized_reason(const std::string& view, const apply::OversizedColu
                   column.empty() ? "they lack values or rows" : concat("its column ", column, " lacks their values"),
                   ". The limits are 4 MiB for string_agg and array_agg, 100,000 rows or 64 MiB for window functions, "
                   "16 MiB for a group's first rows, 100,000 rows or 32 MiB for json_each of one row, "
-                  "and 1 million pairs or MAX PAIRS PER KEY for one key of a join. "
+                  "and 1 million pairs or MAX PAIRS PER KEY for one key of a join, which may compare 10 times as many. "
                   "DELETE those groups' data, or replace the view with one that has smaller groups");
 }
 
@@ -47,6 +48,10 @@ void own_faults(const apply::Definitions& present, std::vector<Fault>& faults) {
         for (const apply::OversizedColumn& column : flow->oversized)
             faults.push_back(
                 lost_column(name, column.name, column.since_ms, oversized_reason(name, column), Fails::deletes));
+        if (!flow->wrong_results.empty() && !flow->traits().is_recomputed)
+            faults.push_back(lost_column(
+                name, "", 0, concat(name, " may have wrong values: ", join_with(flow->wrong_results, ". Also, ")),
+                Fails::omission));
         if (!flow->state.is_stopped()) continue;
         faults.push_back(stopped_flow(*flow));
         if (flow->state.has_no_rows) faults.back().why += ". Its first build did not end";
@@ -135,13 +140,13 @@ void add_rows_of_other_nodes(const apply::Definitions& present, std::string_view
 
 std::uint8_t packed_health(const Fault& fault, Format format) {
     if (format < since::faults_that_warn)
-        return static_cast<std::uint8_t>(fault.fails == Fails::none ? Health::behind : fault.health);
+        return static_cast<std::uint8_t>(fault.fails >= Fails::none ? Health::behind : fault.health);
     return static_cast<std::uint8_t>(static_cast<unsigned>(fault.health) | static_cast<unsigned>(fault.fails) << 4U);
 }
 
 void unpack_health(std::uint8_t packed, Fault& fault) {
     fault.health = std::min(static_cast<Health>(packed & 0xFU), Health::stopped);
-    fault.fails = std::min(static_cast<Fails>(packed >> 4U), Fails::none);
+    fault.fails = std::min(static_cast<Fails>(packed >> 4U), Fails::omission);
 }
 
 bool is_worse(const Fault& a, const Fault& b) {
@@ -234,6 +239,12 @@ Fault HealthReport::worst_of(std::string_view relation) const {
 }
 
 Fault HealthReport::shown_to(const sql::StreamScope& scope, Fault fault) const {
+    // It comes last among the incomplete faults, so the next one is the worst that remains.
+    if (fault.fails == Fails::omission && scope.has_customers()) {
+        const std::span<const Fault> all = faults_of(fault.relation);
+        const auto next = std::ranges::find_if(all, [](const Fault& one) { return one.health < Health::incomplete; });
+        return next == all.end() ? Fault() : *next;
+    }
     if (fault.health != Health::current && apply::hides_quotes(*present_, scope, fault.relation))
         fault.why = concat("of a fault in customers' rows: ", apply::hidden_quote);
     return fault;

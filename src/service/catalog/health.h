@@ -35,11 +35,13 @@ constexpr Health worst_accepted(bool requires_current, bool allows_stale) {
     return requires_current ? Health::current : allows_stale ? Health::stopped : Health::behind;
 }
 
-// Which statements fail by default if they read incomplete rows. The others get a warning. Nodes store these numbers.
+// Which statements fail by default if they read incomplete rows. Changes always do, and the others get a warning.
+// Nodes store these numbers.
 enum class Fails : std::uint8_t {
     all,
-    deletes,  // single events can cause the fault, and one sender must not stop all readers
-    none,     // a source has skipped some data, which its own alert reports
+    deletes,   // single events can cause the fault, and one sender must not stop all readers
+    none,      // a source has skipped some data, which its own alert reports
+    omission,  // a flow has left an event out. Queries get a warning, but not those of other customers
 };
 
 // Why the rows of a relation are not current.

@@ -808,6 +808,7 @@ Result<Changed> LocalCatalog::redefine(const record::Stream& stream, sql::Create
     later = sql::stream_of(TRY(stream_of(later)), statement);
     later.id = stream.id;
     if (!grows_without_limit(stream)) TRY(check_public_stream(later, public_key_of(stream.name)));
+    TRY(apply::check_translated_readers(*snapshot(), stream, later.schema));
     define.migrates = migration != nullptr;
     define.rebuild = rebuild;
     define.readers = TRY(apply::restated_readers(*snapshot(), stream,

@@ -11,6 +11,7 @@
 
 #include <algorithm>
 #include <array>
+#include <cstdlib>
 #include <set>
 
 namespace weir::catalog {
@@ -34,6 +35,12 @@ std::size_t schema_bytes(const apply::ObjectBody& body) {
     return bytes;
 }
 
+// The number of which keys get shares. A test can divide it, because to fill the registry takes minutes.
+std::size_t shared_ids() {
+    static const bool is_lowered = std::getenv("WEIR_TEST_REGISTRY_SHARES") != nullptr;
+    return apply::registry_versions_max / (is_lowered ? 100 : 1);
+}
+
 // The whole registry, with `versions` and the new schema, is within one key's share: nobody has to count who owns what.
 bool fits_any_share(const apply::ObjectMap& objects, std::size_t versions, const apply::StoredSchema& added) {
     const apply::CatalogKind& kind = *apply::find_catalog_kind(apply::schema_kind_name);
@@ -41,7 +48,7 @@ bool fits_any_share(const apply::ObjectMap& objects, std::size_t versions, const
     std::size_t bytes = schema_bytes(added.body());
     for (const auto& one : all)
         bytes += schema_bytes(one.second->body);
-    return std::max(versions, all.size()) < kind.count_max / apply::shares && bytes <= kind.bytes_max / apply::shares;
+    return std::max(versions, all.size()) < shared_ids() / apply::shares && bytes <= kind.bytes_max / apply::shares;
 }
 
 std::string Subject::*member_of(RegistrySetting which) {
@@ -296,7 +303,7 @@ Status Registry::put(const char* kind, const std::string& name, apply::ObjectBod
 
 // A version counts against the key that registered it, until it is deleted permanently.
 Status Registry::check_share(const Candidate& candidate, const std::string& owner, const Subjects& all) {
-    constexpr std::size_t count_max = apply::registry_versions_max / apply::shares;
+    const std::size_t count_max = shared_ids() / apply::shares;
     const std::size_t bytes_max = apply::find_catalog_kind(apply::schema_kind_name)->bytes_max / apply::shares;
     std::size_t count = 0, bytes = schema_bytes(candidate.stored.body());
     std::set<std::int32_t> ids;
@@ -329,7 +336,7 @@ Status Registry::check_reserve(const Candidate& candidate) {
         ++count;
         bytes += schema_bytes(object->body);
     }
-    if (count <= kind.count_max / 4 * 3 && bytes <= kind.bytes_max / 4 * 3) return {};
+    if (count <= shared_ids() / 4 * 3 && bytes <= kind.bytes_max / 4 * 3) return {};
     return refuse(RegistryCode::too_large,
                   "the registry is three quarters full, and only an admin key can use the rest; ask an admin to "
                   "register this schema, or to delete others permanently");

@@ -119,9 +119,10 @@ std::string advice_on_missed(const apply::MissedChange& missed, const record::St
 std::string missed_change_text(const apply::MissedChange& missed, const record::Stream& stream,
                                const std::string& reader) {
     const apply::SchemaChange& change = *missed.change;
-    return concat("version ", change.version, " of subject ", change.subject, " has ", change.what, ", which affects ",
-                  reader, ". ", advice_on_missed(missed, stream), "When its readers are right, run ",
-                  accept_statement(stream));
+    const bool is_beyond_limit = change.what == schemas::change_of_everything().what;
+    return concat("version ", change.version, " of subject ", change.subject, " has ", change.what,
+                  is_beyond_limit ? " (1,000 paths, with 256 KiB together)" : "", ", which affects ", reader, ". ",
+                  advice_on_missed(missed, stream), "When its readers are right, run ", accept_statement(stream));
 }
 
 // Returns the fault, without its relation, of a reader that has not followed a change. `reader` names it in the text.
@@ -328,7 +329,9 @@ std::string undecoded_text(const apply::Definitions& present, const record::Stre
         case apply::UndecodedCause::invalid:
             break;
     }
-    return concat(head, "They do not fit the schema with id ", records.id, ". Correct their producer, then run ",
+    return concat(head, "They do not fit the schema with id ", records.id,
+                  ", or exceed a limit of a value: 10 MB or 128 times its size as JSON, 64 levels, or a million values "
+                  "in Protobuf. Correct their producer, then run ",
                   accept_statement(stream));
 }
 

@@ -7,8 +7,9 @@
 namespace weir::catalog {
 
 bool has_wrong_results(const apply::Definitions& present) {
-    return std::any_of(present.views.begin(), present.views.end(),
-                       [](const auto& flow) { return !flow.value->wrong_results.empty(); });
+    return std::any_of(present.views.begin(), present.views.end(), [](const auto& flow) {
+        return flow.value->traits().is_recomputed && !flow.value->wrong_results.empty();
+    });
 }
 
 std::vector<std::string> wrong_results(const apply::Definitions& present, std::string_view relation) {
@@ -23,7 +24,8 @@ std::vector<std::string> wrong_results(const apply::Definitions& present, std::s
                 upstream.insert(flow->sources.begin(), flow->sources.end());
     for (const auto& [name, flow] : present.views)
         for (const std::string& why : flow->wrong_results)
-            if (upstream.contains(flow->id)) found.push_back(concat(name, " may have wrong values: ", why));
+            if (upstream.contains(flow->id) && flow->traits().is_recomputed)
+                found.push_back(concat(name, " may have wrong values: ", why));
     return found;
 }
 

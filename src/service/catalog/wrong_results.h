@@ -1,4 +1,5 @@
-// Why the values of a flow may be wrong, although it is current (apply::ViewDefinition::wrong_results).
+// Why the values of a flow may be wrong (apply::ViewDefinition::wrong_results). That makes an incremental flow
+// incomplete (health.h). A refreshed view stays current, because its reasons are the doubts of its last run.
 #pragma once
 
 #include "definitions/definitions.h"
@@ -9,8 +10,8 @@
 
 namespace weir::catalog {
 
-bool has_wrong_results(const apply::Definitions& present);  // of any flow
-// Returns one sentence for each reason, of the relation itself and of the flows that it is computed from.
+bool has_wrong_results(const apply::Definitions& present);  // of any refreshed view
+// Returns one sentence for each doubt of the refreshed views that the relation is, or is computed from.
 std::vector<std::string> wrong_results(const apply::Definitions& present, std::string_view relation);
 
 }  // namespace weir::catalog

@@ -55,7 +55,9 @@ struct ArchiveFailure {
 bool is_urgent_entry(const log::Entry& entry, LogIndex index) {
     return !archive::marks_in(entry, index).empty() || std::ranges::any_of(entry.sections, [](const auto& section) {
         const auto* put = std::get_if<log::ObjectPut>(&section);
-        return put != nullptr && put->kind == apply::deletion_kind_name;
+        const auto* erase = std::get_if<log::Erase>(&section);
+        return (put != nullptr && put->kind == apply::deletion_kind_name) ||
+               (erase != nullptr && erase->step == log::Erase::Step::round);
     });
 }
 

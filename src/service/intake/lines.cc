@@ -11,6 +11,7 @@
 #include <future>
 #include <map>
 #include <memory>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -18,21 +19,25 @@ namespace weir::intake {
 namespace {
 
 Result<std::optional<replica::IngestRequest>> decode_here(const Parts& parts, const record::StreamPtr& stream,
-                                                          Work& work, std::string body) {
+                                                          Work& work, std::string body, Decoder* kept = nullptr) {
     work.plan.stream = stream->name;
     work.body = std::move(body);
     work.body.reserve(work.body.size() + record::JsonDecoder::padding_bytes);
-    Decoder(Options{}, parts, SIZE_MAX).with_stream(work, stream);
+    if (kept != nullptr)
+        kept->with_stream(work, stream);
+    else
+        Decoder(Options{}, parts, SIZE_MAX).with_stream(work, stream);
     TRY(work.outcome.status);
     return std::move(work.request);
 }
 
 Result<std::optional<replica::IngestRequest>> decode_ndjson(const Parts& parts, const record::StreamPtr& stream,
-                                                            Work& work, std::string lines, bool is_dry_run) {
+                                                            Work& work, std::string lines, bool is_dry_run,
+                                                            Decoder* kept = nullptr) {
     work.plan.content_type = "application/x-ndjson";
     work.plan.dry_run = is_dry_run;
     work.shape = record::BodyShape::ndjson;
-    return decode_here(parts, stream, work, std::move(lines));
+    return decode_here(parts, stream, work, std::move(lines), kept);
 }
 
 // A stream with BY or DEDUP KEY gives each record its own key and partition. Any other keeps the key, and the
@@ -174,6 +179,26 @@ Result<std::optional<replica::IngestRequest>> decode_lines(const Parts& parts, c
                                                            std::string lines, bool is_dry_run) {
     Work work;
     return decode_ndjson(parts, stream, work, std::move(lines), is_dry_run);
+}
+
+std::function<Result<std::optional<replica::IngestRequest>>(const record::StreamPtr&, std::string lines)> keep_decoder(
+    const Parts& parts) {
+    // A decoder's buffers stay as large as they have been, and it keeps the CHECKs of each stream.
+    constexpr std::size_t kept_bytes_max = 16 * limits::kib, kept_streams_max = 32;
+    struct Kept {
+        std::optional<Decoder> decoder;
+        std::set<ObjectId> streams;
+    };
+    return [parts, kept = std::make_shared<Kept>()](const record::StreamPtr& stream, std::string lines) {
+        kept->streams.insert(stream->id);
+        if (!kept->decoder || kept->streams.size() > kept_streams_max) {
+            kept->decoder.emplace(Options{}, parts, SIZE_MAX);
+            kept->streams = {stream->id};
+        }
+        Work work;
+        Decoder* const decoder = lines.size() <= kept_bytes_max ? &*kept->decoder : nullptr;
+        return decode_ndjson(parts, stream, work, std::move(lines), true, decoder);
+    };
 }
 
 Result<std::optional<replica::IngestRequest>> decode_copied_batch(const Parts& parts, const record::StreamPtr& stream,

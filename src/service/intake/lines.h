@@ -4,6 +4,7 @@
 #include "intake/intake.h"
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <span>
 #include <string>
@@ -14,6 +15,10 @@ namespace weir::intake {
 // `lines` is NDJSON. Nothing: it has no event. Errors: those of a Receipt about the body or the stream.
 Result<std::optional<replica::IngestRequest>> decode_lines(const Parts& parts, const record::StreamPtr& stream,
                                                            std::string lines, bool is_dry_run = false);
+// Returns decode_lines() for dry runs, with a decoder that stays. That saves compiling a stream's columns and CHECKs
+// for each call. Owner: one thread at a time.
+std::function<Result<std::optional<replica::IngestRequest>>(const record::StreamPtr&, std::string lines)> keep_decoder(
+    const Parts& parts);
 // `batch` has Kafka records that a source has copied. Unlike a producer, it cannot correct them. So max.message.bytes
 // does not apply, and a time that is too far ahead counts as it does over HTTP.
 Result<std::optional<replica::IngestRequest>> decode_copied_batch(const Parts& parts, const record::StreamPtr& stream,

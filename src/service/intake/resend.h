@@ -23,6 +23,8 @@ struct Letter {
     std::int64_t id = 0;
     std::string event;  // as corrected
     bool is_cloud_event = false;
+    std::optional<std::string> key;  // of a record of Kafka or MQTT
+    std::string headers;             // of such a record, as record::headers_json() writes them
     // Set by resend():
     Outcome outcome = Outcome::invalid;
     record::Reject reason = record::Reject::none;
@@ -31,7 +33,8 @@ struct Letter {
 };
 
 // A letter that is still invalid is not sent, so it makes no second dead letter. Returns the index that shows the
-// result. Errors: those of a Receipt. Some letters may be stored then, and it is safe to call again.
+// result. Errors: those of a Receipt; not_leader, because only the leader takes a letter with a key or headers. Some
+// letters may be stored then, and it is safe to call again.
 Result<LogIndex> resend(const Parts& parts, const record::StreamPtr& stream, std::vector<Letter>& letters,
                         bool is_dry_run);
 

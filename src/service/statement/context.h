@@ -62,6 +62,9 @@ struct Declared {
 
 struct SinkState;  // sink_state.h
 
+using DecodeLines =
+    std::function<Result<std::optional<replica::IngestRequest>>(const record::StreamPtr&, std::string lines)>;
+
 struct Context {
     catalog::Catalog& catalog;
     query::Pool& queries;
@@ -85,8 +88,7 @@ struct Context {
                                          std::span<const PartitionNo> partitions, std::int64_t number)>
         append_once = {};
     // intake::decode_lines() for a dry run. It is set if `insert` is.
-    std::function<Result<std::optional<replica::IngestRequest>>(const record::StreamPtr&, std::string lines)> decode =
-        {};
+    DecodeLines decode = {};
     // intake::replace_rows(). It is set if `insert` is.
     std::function<replica::IngestOutcome(const record::StreamPtr&, std::string lines, replica::RowsRead)> replace_rows =
         {};
@@ -101,6 +103,7 @@ struct Context {
     bool is_careful = false;                    // the setting (doubts.h)
     // The sinks that read the relation of this name. It may be empty.
     std::function<std::vector<SinkState>(const std::string& relation)> sinks_of = {};
+    std::function<DecodeLines()> keep_decoder = {};  // intake::keep_decoder(). It is set if `insert` is
 };
 
 }  // namespace weir::statement

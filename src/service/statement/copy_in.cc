@@ -78,6 +78,7 @@ Result<std::string> events_of(const RowEvents& events, std::string_view values) 
         }
         if (!in.ok() || width == 0) return malformed_call();
         TRY(events.check_nulls(row));
+        TRY(events.check_empty_texts(row));
         events.append(lines, types, row);
     }
     return lines;

@@ -2,6 +2,7 @@
 
 #include "base/ascii.h"
 #include "binder/staging_columns.h"
+#include "definitions/indexes.h"
 #include "planner/flow_plan.h"
 #include "sql/definition_text.h"
 #include "statement/outdated_sql.h"
@@ -98,6 +99,8 @@ Result<std::vector<Definition>> definitions_of(const Context& context, const std
         text += old_semantics_clause(*present, object);
         all.push_back({object.name, object.kind(), std::move(text)});
     }
+    for (const apply::IndexDefinition& index : apply::indexes_in(*present->objects))
+        if (name.empty() || same_text(name, index.name)) all.push_back({index.name, "index", index.statement()});
     for (const PipelineObject& source : objects)
         for (const auto& [key, warning] : source.declared.warnings)
             for (Definition& one : all)

@@ -51,7 +51,7 @@ std::string_view verb_of_writer(const Request& request, const sql::Statement& st
     if (std::holds_alternative<sql::Insert>(statement)) return "INSERT";
     if (std::holds_alternative<sql::Update>(statement)) return "UPDATE";
     const auto* deletion = std::get_if<sql::DeleteRows>(&statement);
-    return deletion != nullptr && keeps_history(request, *deletion) ? "DELETE" : "";
+    return deletion != nullptr && is_edit(request, *deletion) ? "DELETE" : "";
 }
 
 // For a per-customer key, the error also says what would work.
@@ -225,6 +225,14 @@ Outcome execute(const Context& context, const auth::Caller& caller, const Reques
     if (std::holds_alternative<sql::Insert>(parsed) || std::holds_alternative<sql::Update>(parsed) ||
         std::holds_alternative<sql::DeleteRows>(parsed))
         (own ? *own : own.emplace(request)).is_change = true;
+    // A definition means the same for every sender, so it runs in UTC, or is refused.
+    const std::string_view verb = sql::first_word(request.text);
+    const std::string zone_of_definition =
+        sql::same_word(verb, "CREATE") || sql::same_word(verb, "ALTER") ? request.query_zone : "";
+    if (!zone_of_definition.empty()) {
+        (own ? *own : own.emplace(request)).query_zone.clear();
+        own->time_zone.clear();
+    }
     const Run run{
         .context = context, .caller = caller, .request = own ? *own : request, .sink = sink, .table = request.table};
     if (auto refused = check_role(run, parsed)) return std::move(*refused);
@@ -237,6 +245,7 @@ Outcome execute(const Context& context, const auth::Caller& caller, const Reques
     TRY(check_rows_stay_protected(context.catalog.snapshot(), caller.streams, parsed));
     if (const auto* alert = std::get_if<sql::ChangeAlert>(&parsed)) TRY(check_storable(context, alert->query));
     const std::int64_t began_us = context.clock.monotonic_us();
+    TRY(check_free_of_zone(run, parsed, zone_of_definition));
     const Warnings doubts = TRY(check_definition(run, parsed));
     TRY(try_definition(run, parsed));
     RowFate fate = TRY(fate_of_rows(run, parsed));

@@ -43,6 +43,11 @@ struct HeldRows {
     LogIndex read_at = {};
     std::uint32_t version = 0;  // of the table's definition
     std::string deletion = {};  // for the archive: the last DELETE, or else the last UPDATE, without its values
+    // The deletions among the events either all erase the history of their rows, or none does.
+    std::string erasure = {};    // the first statement that erases, without its values
+    bool keeps_history = false;  // a DELETE has had KEEP HISTORY
+    // If it is set, no row of the table may have changed since (read_versions.h).
+    std::string read_version = {};
 
     // A cache of writing/held_keys.h. Reset it when `lines` gets shorter.
     struct Index {

@@ -1,8 +1,9 @@
 // Between shards:
 //
 //   call:    the caller | step u8 | text | zone | timeout ms i64 | 0 u32 | the held rows | the edit |
-//            requires current u8 | refuses failed casts u8
-//   answer:  rows i64 | index u64 | warnings | the held rows | the edit
+//            requires current u8 | refuses failed casts u8 | allows stale u8 | the history
+//   answer:  rows i64 | index u64 | warnings | the held rows | the edit | the history
+//   history: erasure | keeps history u8     only from format 11 on
 //   edit:    holds edits u8 | the rows that were seen | read at u64 | version u32
 //
 // With the step `hold`, the rows of the call are Request::earlier. Version 0.9 ends a message before the edit or a
@@ -35,6 +36,10 @@ void held_fields(auto& wire, auto& rows, auto& holds_edits) {
     if (wire.goes_on()) wire(holds_edits, rows.seen, rows.read_at, rows.version);
 }
 
+bool decides_history(const HeldRows& rows) {
+    return !rows.erasure.empty() || rows.keeps_history;
+}
+
 void insert_call_fields(auto& wire, auto& call) {
     std::uint32_t unused = 0;
     wire(call.text, call.time_zone, call.timeout_ms, unused);
@@ -58,11 +63,13 @@ Result<query::QuerySummary> send_insert(cluster::Shards& shards, ShardId shard, 
     write_caller(out, caller);
     out(call.step);
     insert_call_fields(out, call);
-    if (call.allows_stale) out(call.allows_stale);  // version 0.9 refuses a longer call
+    if (call.allows_stale || decides_history(call.rows)) out(call.allows_stale);  // version 0.9 refuses a longer call
+    if (decides_history(call.rows)) out(call.rows.erasure, call.rows.keeps_history);
     const std::string answer = TRY(ask_to_insert(shards, shard, bytes));
     MessageReader in(answer);
     query::QuerySummary summary;
     insert_answer_fields(in, summary, held);
+    if (in.goes_on()) in(held.erasure, held.keeps_history);
     if (!in.ok()) return malformed_call();
     return summary;
 }
@@ -82,6 +89,12 @@ Result<std::string> ask_to_insert(cluster::Shards& shards, ShardId shard, const 
         node ? shards.ask(node.value(), cluster::ShardCall::insert, call, insert_patience) : node.error();
     if (answer || answer.error().code == Errc::timed_out) return answer;
     return cluster::failed_in(shard, answer.error());
+}
+
+// The mark must name a DELETE if there is one, or an undo cannot find it.
+void note_mark(HeldRows& rows, const std::string& mark) {
+    const bool hides_delete = mark.starts_with("UPDATE ") && !rows.deletion.empty();
+    if (!mark.empty() && !hides_delete) rows.deletion = mark;
 }
 
 Status check_held(const Context& context, const HeldRows& rows) {
@@ -120,6 +133,7 @@ Result<std::string> answer_insert(const Context& context, std::string_view bytes
         return answer_copy(context, caller, call.step, in);
     insert_call_fields(in, call);
     if (in.goes_on()) in(call.allows_stale);
+    if (in.goes_on()) in(call.rows.erasure, call.rows.keeps_history);
     if (!in.is_whole() || call.step > InsertStep::store) return malformed_call();
     HeldRows held;
     const Request request{.text = std::move(call.text),
@@ -140,6 +154,7 @@ Result<std::string> answer_insert(const Context& context, std::string_view bytes
     std::string answer;
     MessageWriter out(answer);
     insert_answer_fields(out, summary, held);
+    if (decides_history(held)) out(held.erasure, held.keeps_history);
     return answer;
 }
 

@@ -13,6 +13,10 @@ namespace weir::statement {
 // INSERT's has. Errors: conflict (the stream has been dropped or renamed, or Reason::row_changed); those of ingest.
 Result<query::QuerySummary> store_held(const Context& context, const auth::Caller& caller, HeldRows rows);
 
+// Held rows get one mark in the archive (HeldRows::deletion). This notes that of a further statement, which may be
+// empty.
+void note_mark(HeldRows& rows, const std::string& mark);
+
 // Fails as store_held() would if this node knows that the stream has been dropped or renamed.
 Status check_held(const Context& context, const HeldRows& rows);
 

@@ -23,6 +23,7 @@
 #include "statement/customers.h"
 #include "statement/defining/chain_consumers.h"
 #include "statement/defining/copied_views.h"
+#include "statement/defining/indexes.h"
 #include "statement/defining/path_changes.h"
 #include "statement/defining/rollup_sources.h"
 #include "statement/defining/type_changes.h"
@@ -199,7 +200,8 @@ class Planner {
     Result<bool> take_a_step(Goal& goal) {
         if (context_.stopping) return Error{Errc::shutting_down, "the server is stopping"};
         if (context_.clock.monotonic_us() >= request_.deadline_us)
-            return Error{Errc::deadline, "the plan ran out of time: divide the file, and apply one part after another"};
+            return Error{Errc::deadline,
+                         "the plan took more than 60 s: divide the file, and apply one part after another"};
         goal.refusal.reset();
         const Result<std::vector<Proposal>> proposals = goal.is_dropped ? propose_drop(goal) : propose(goal);
         if (!proposals) goal.refusal = goal.step("refused", {}, {proposals.error().detail});
@@ -783,7 +785,7 @@ Status with_trial(const Context& context, const std::function<void(const Context
 Result<std::vector<PlanStep>> make_plan(const Context& context, const auth::Caller& caller,
                                         const PlanRequest& request) {
     std::vector<PipelineObject> listed = TRY(listed_with_advice(context, caller, request.script));
-    const std::vector<PipelineObject> saved = take_saved(listed);
+    const std::vector<PipelineObject> saved = take_saved(listed), indexes = take_indexes(listed);
     TRY(check_ready(context));
     TRY(check_disk_space(context));
     if (!catch_up_with_leader(context).is_current())
@@ -793,6 +795,7 @@ Result<std::vector<PlanStep>> make_plan(const Context& context, const auth::Call
     TRY(with_trial(context, [&](const Context& tried, catalog::Trial& trial) {
         steps = Planner(context, tried, trial, caller, request).run(listed);
         if (!steps) return;
+        add_index_steps(tried, caller, indexes, steps.value());
         add_saved_steps(context, tried, caller, request, saved, steps.value());
         note_stored_sql(context, tried, steps.value());
     }));

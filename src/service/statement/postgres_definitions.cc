@@ -215,9 +215,13 @@ pgsql::Translation translate_definition(const Context& context, const auth::Call
                                             "statement, or first run SET TIME ZONE 'UTC'")}};
     std::string head(statement.substr(0, definition.as_position));
     const bool is_plain = definition.kind == Defined::plain_view;
+    if (definition.kind == Defined::saved_query && session.time_zone.find_first_of("+-") == 0)
+        return {Problem{"0A000",
+                        "a saved query keeps the session's time zone, which cannot be an offset: first run SET TIME "
+                        "ZONE with a name, such as 'Europe/Berlin' or 'UTC'"}};
     const sql::Origin origin = is_plain || definition.is_incremental()
                                    ? origin_of_result(zone, out.columns, definition.columns, is_plain)
-                                   : sql::Origin{zone};
+                                   : sql::Origin{session.time_zone};
     if (definition.is_incremental()) {
         const Result<std::string> text = storable_origin(context, origin);
         if (!text) return refused_with(text.error());

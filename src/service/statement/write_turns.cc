@@ -7,6 +7,7 @@
 namespace weir::statement {
 
 bool WriteTurns::may_begin(const Write& write) const {
+    if (write.is_serial && std::ranges::any_of(running_, &Write::is_serial)) return false;
     const auto own = static_cast<std::size_t>(std::ranges::count(running_, write.target, &Write::target));
     if (own == 0) return running_.size() < threads;
     if (own >= target_threads_max || running_.size() >= threads / 2) return false;

@@ -14,6 +14,7 @@ namespace weir::statement {
 struct Write {
     std::string target;         // in lower case
     bool keeps_worker = false;  // it stores rows while its query runs, so a query worker waits with it
+    bool is_serial = false;     // only one such write runs at a time
     bool operator==(const Write&) const = default;
 };
 

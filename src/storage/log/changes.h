@@ -20,6 +20,7 @@ struct Changes {
         ObjectId view;
         std::vector<std::string> keys;  // of rows that were written or removed; each once
         bool too_many = false;          // more than a watcher is told of: any row may have changed
+        bool are_held = false;          // KEEP has removed these, but sinks can still read them
     };
     std::vector<Rows> views;
     std::size_t bytes() const {

@@ -287,7 +287,7 @@ struct SectionFields {
         wire(s.stream, s.step);
         wire.list(s.removed, [&](auto& remove) { (*this)(remove); });
         wire(s.rebuilt, s.kept, s.erased);
-        refuse_if(s.step > Retract::Step::check_ids, "an entry retracts events in an unknown way");
+        refuse_if(s.step > Retract::Step::erasure, "an entry retracts events in an unknown way");
     }
     void operator()(Of<Compact>& s) {
         wire(s.stream, s.partition);
@@ -330,9 +330,13 @@ struct SectionFields {
     }
     void operator()(Of<Erase>& s) {
         wire(s.flow, s.step);
-        if (s.step == Erase::Step::keyed_rows) wire.list(s.row_keys, [&](auto& key) { wire(key); });
+        if (s.step == Erase::Step::keyed_rows || s.step == Erase::Step::whole_keys)
+            wire.list(s.row_keys, [&](auto& key) { wire(key); });
+        if (s.step == Erase::Step::whole_keys) wire(s.version, s.author.key, s.author.text);
+        if (s.step == Erase::Step::tombstones) wire(s.changes.from, s.changes.to, s.author.key, s.author.text);
         rest(s.keys, [&](auto& key) { wire(key.hi, key.lo); });
-        refuse_if(s.step > Erase::Step::keyed_rows || !std::ranges::is_sorted(s.keys),
+        refuse_if(s.step > Erase::Step::tombstones || !std::ranges::is_sorted(s.keys) ||
+                      (s.step == Erase::Step::whole_keys && !std::ranges::is_sorted(s.row_keys)),
                   "an entry deletes rows in an unknown way");
     }
     void operator()(Of<Mark>& s) {

@@ -41,6 +41,8 @@
 //                  u64...     one that frees the ids of its stream has a type of its own
 //   compact:       stream u64 | partition i32 | {from i64 | to i64 | bytes u64}...
 //   erase:         flow u64 | step u8 | {hi u64 | lo u64}...
+//                  two steps have after `step`: count u32 | row key...; whole_keys then has: version u32 | key | text
+//                  tombstones has after `step`: from i64 | to i64 | key | text
 //   group generation, group epoch, group commit, group drop: see log/groups.h
 //   transaction, staging step: see log/transactions.h
 //   activity:      node | run u64 | number u64 | count u32 | {kind u8 | time i64 | action | key | address | object |
@@ -251,6 +253,7 @@ struct Retract {
         keep,       // comes before the Remove and Erase entries of any other DELETE
         purge,      // the same for KEEP RESULTS, whose results must outlast a replacement
         check_ids,  // is refused if dedup may still know the id of one of the events, and changes nothing
+        erasure,    // comes before the flows in `erased` lose what their sources may still have (erasing/erasures.cc)
     };
     ObjectId stream;  // the DELETE's own
     Step step = Step::check;
@@ -274,11 +277,27 @@ struct Compact {
 
 // One step of a DELETE in a flow (apply/erasing/erase.cc). It is alone in its entry. Needs format 4.
 struct Erase {
-    enum class Step : std::uint8_t { list_keys, rows, late_rows, hidden_events, keyed_rows };
+    enum class Step : std::uint8_t {
+        list_keys,
+        rows,
+        late_rows,
+        hidden_events,
+        keyed_rows,
+        whole_keys,
+        round,
+        tombstones
+    };
     ObjectId flow;  // for hidden_events: a stream, whose files lose the events below the start of each partition
     Step step = Step::rows;
     std::vector<record::Fingerprint> keys = {};  // of rows and state; ascending
     std::vector<std::string> row_keys = {};      // keyed_rows, from format 7 on, looks only at the rows with these `_k`
+    // The last three steps need format 11 (definitions/erased_keys.h). whole_keys is all of a DELETE: it takes the rows
+    // of `row_keys` whatever their values are, if the table still has this version. `round` has a null flow.
+    // `tombstones` is not alone, and gets no answer. It comes before the batches that have these `changes` of a table,
+    // and each deletion among them erases the earlier changes of its key.
+    std::uint32_t version = 0;
+    Author author = {};
+    OffsetRange changes = {};
 };
 
 // What one node adds to sys.audit and sys.usage.

@@ -18,6 +18,9 @@ struct EventCost {
     double entry_ns = 0;  // for each entry that has events of the stream
     // The events that were measured since the stream's flows last changed, up to `sure_events`.
     std::uint64_t measured_events = sure_events;
+    // What a row commit spends on pages of this stream's views that are not in memory. A larger commit changes more
+    // rows on each of them, so it costs less for each event.
+    double scattered_ns = 0;
 
     bool is_sure() const { return measured_events >= sure_events; }
 };

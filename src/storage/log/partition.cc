@@ -7,6 +7,7 @@
 #include "base/message.h"
 #include "base/reason.h"
 #include "log/detail/folder.h"
+#include "log/hidden_records.h"
 #include "log/segment_file.h"
 #include "record/batch.h"
 
@@ -412,6 +413,8 @@ class SegmentReader final : public PartitionReader {
 
     Result<std::optional<std::string_view>> next() override {
         auto result = step();
+        shown_.clear();
+        if (result && result.value() && bound_.hidden != nullptr) result = without_hidden(*result.value());
         if (!result && result.error().code == Errc::corrupt && range_.reports_damage)
             disk_.report_damage(result.error());
         if (!result || !result.value()) {
@@ -421,7 +424,32 @@ class SegmentReader final : public PartitionReader {
         return result;
     }
 
+    os::FilePart place_of(std::string_view batch) const override {
+        if (!shown_.empty()) return {nullptr, 0, batch.size()};
+        CHECK(batch.data() + batch.size() == buffer_.data() + at_);
+        return {file_, position_ + at_ - batch.size(), batch.size()};
+    }
+
   private:
+    // The batch keeps its range of offsets, as it does in a rewritten segment.
+    Result<std::optional<std::string_view>> without_hidden(std::string_view bytes) {
+        const record::BatchView batch = TRY(record::read_batch(bytes));
+        if (batch.header.base_offset >= bound_.hidden->below || batch.header.count == 0) return std::optional(bytes);
+        if (!is_hidden_) is_hidden_ = bound_.hidden->make_test();
+        std::vector<std::int64_t> hidden;
+        auto records = TRY(record::RecordIterator::open(batch, limits::batch_bytes_max));
+        for (record::Record one; TRY(records.next(one));)
+            if (is_hidden_(one)) hidden.push_back(one.offset);
+        if (hidden.empty()) return std::optional(bytes);
+        shown_ = TRY(record::filter_batch(
+            batch, [&hidden](const record::Record& one) { return !std::ranges::binary_search(hidden, one.offset); }));
+        if (shown_.empty())
+            shown_ = record::empty_batch(batch.header.base_offset, batch.next_offset(), batch.header.leader_epoch);
+        const std::size_t size = shown_.size();
+        shown_.append(shown_padding_bytes, '\0');
+        return std::optional(std::string_view(shown_).substr(0, size));
+    }
+
     const SegmentName& segment() const { return segments_[at_segment_]; }
     // A rewrite since the bound was taken may have merged later offsets into it.
     bool may_pass_bound() const { return segment().generation > 0 && !bound_.generation; }
@@ -659,8 +687,12 @@ class SegmentReader final : public PartitionReader {
     std::size_t at_segment_ = 0;
     bool done_ = false;
 
+    static constexpr std::size_t shown_padding_bytes = 64;  // see PartitionReader
+    HiddenRecords::Test is_hidden_;
+    std::string shown_;  // the last batch, if records of it are hidden
+
     std::string path_;  // of the open segment
-    std::unique_ptr<os::File> file_;
+    std::shared_ptr<os::File> file_;
     std::vector<ByteRange> ranges_;  // of the open segment that are still to be read, ascending
     std::size_t at_range_ = 0;
     std::int64_t expected_offset_ = 0;  // base offset of the next batch

@@ -211,6 +211,8 @@ class PartitionLog {
     Unsynced unsynced_;
 };
 
+struct HiddenRecords;
+
 // Where a reader may read up to: written with the applied index, so that one read sees one index.
 struct ReadBound {
     std::int64_t start_offset = 0;
@@ -219,6 +221,7 @@ struct ReadBound {
     std::uint64_t last_bytes = 0;   // its length at that index. Without an open segment: end_offset, and 0
     // Set: exactly this generation of last_segment is read. Else the newest that the folder has of each segment.
     std::optional<std::uint64_t> generation = std::nullopt;
+    std::shared_ptr<const HiddenRecords> hidden = nullptr;  // readers see gaps in their places (hidden_records.h)
     SegmentName last_name() const { return {last_segment, generation > 0U ? end_offset : 0, generation.value_or(0)}; }
 };
 ReadBound read_bound(const PartitionState& state);
@@ -245,6 +248,8 @@ class PartitionReader {
     // Errors: corrupt (file, position), io, not_found with ENOENT (a segment was unlinked: the read was too slow, or
     // somebody deleted it). After an error the reader is at its end.
     virtual Result<std::optional<std::string_view>> next() = 0;
+    // Where the batch lies that next() has just returned. It has no file if records of it are hidden.
+    virtual os::FilePart place_of(std::string_view batch) const = 0;
 };
 
 // The open range ends at `end` of the log: it becomes one more of an index's `entries`.

@@ -4,6 +4,7 @@
 #include "base/reason.h"
 #include "log/detail/folder.h"
 #include "log/detail/outdated_records.h"
+#include "log/hidden_records.h"
 #include "log/segment_file.h"
 
 #include <algorithm>
@@ -189,8 +190,22 @@ Result<JournalState> thin_journal(os::Disk& disk, const std::string& dir, Journa
     return written.error();
 }
 
+namespace {
+
+std::vector<OffsetRange> joined_ranges(std::vector<OffsetRange> ranges) {
+    std::ranges::sort(ranges, {}, &OffsetRange::from);
+    std::vector<OffsetRange> joined;
+    for (const OffsetRange& range : ranges) {
+        if (joined.empty() || joined.back().to < range.from) joined.push_back(range);
+        joined.back().to = std::max(joined.back().to, range.to);
+    }
+    return joined;
+}
+
+}  // namespace
+
 Rewrite::Rewrite(std::string dir, PartitionState state, RewriteOptions options)
-    : dir_(std::move(dir)), state_(std::move(state)), options_(options) {
+    : dir_(std::move(dir)), state_(std::move(state)), options_(std::move(options)) {
     CHECK(!state_.rewrites.waiting.empty());
     const Removal& first = state_.rewrites.waiting.front();
     std::vector<OffsetRange> ranges;
@@ -199,11 +214,7 @@ Rewrite::Rewrite(std::string dir, PartitionState state, RewriteOptions options)
         removal_ = {one.number, first.index, {}, one.compacted_below, one.tombstones_below};
         ranges.insert(ranges.end(), one.offsets.begin(), one.offsets.end());
     }
-    std::ranges::sort(ranges, {}, &OffsetRange::from);
-    for (const OffsetRange& range : ranges) {
-        if (removal_.offsets.empty() || removal_.offsets.back().to < range.from) removal_.offsets.push_back(range);
-        removal_.offsets.back().to = std::max(removal_.offsets.back().to, range.to);
-    }
+    removal_.offsets = joined_ranges(std::move(ranges));
     const std::int64_t below = first.is_compaction() ? removal_.compacted_below : state_.rewrites.sealed_below;
     while (end_ < state_.segments.size() && state_.segments[end_].base_offset < below)
         end_++;
@@ -237,6 +248,23 @@ Status Rewrite::find_outdated(os::Disk& disk, const GoOn& go_on) {
         first_records_.push_back(outdated_.size());
     }
     return keys.finish(go_on);
+}
+
+// Also finds those below the log's start, which the first segment may still have.
+Status Rewrite::find_hidden(os::Disk& disk, const GoOn& go_on) {
+    const HiddenRecords::Test is_hidden = options_.hidden->make_test();
+    std::vector<OffsetRange> ranges = removal_.offsets;
+    const auto look = [&](const record::BatchView& batch) -> Status {
+        auto records = TRY(record::RecordIterator::open(batch, limits::batch_bytes_max));
+        for (record::Record one; TRY(records.next(one));)
+            if (is_hidden(one)) ranges.push_back({one.offset, one.offset + 1});
+        return {};
+    };
+    for (std::size_t segment = 0; segment < end_ && state_.segments[segment].base_offset < options_.hidden->below;
+         segment++)
+        TRY(read(disk, segment, go_on, look));
+    removal_.offsets = joined_ranges(std::move(ranges));
+    return {};
 }
 
 bool Rewrite::is_removed(std::int64_t from, std::int64_t to) const {
@@ -302,6 +330,8 @@ Result<std::vector<SegmentState>> Rewrite::step(os::Disk& disk, const GoOn& go_o
             room_wanted_ = outdated_.size() * detail::OutdatedRecords::record_bytes;
         TRY(std::move(found));
     }
+    if (options_.hidden != nullptr && !removal_.is_compaction() && !std::exchange(has_found_hidden_, true))
+        TRY(find_hidden(disk, go_on));
     const auto stated_of = [this](std::size_t segment) {
         return std::ranges::upper_bound(state_.rewrites.stated, state_.segments[segment].base_offset, {},
                                         &SegmentState::base_offset);

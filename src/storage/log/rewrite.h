@@ -20,6 +20,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <string>
 #include <vector>
 
@@ -29,8 +30,9 @@ struct RewriteOptions {
     std::uint32_t index_interval = PartitionOptions().index_interval;
     std::size_t key_bytes_max = 32 * limits::mib;  // in memory. More keys are sorted in a scratch file
     record::FingerprintKey hash_key = {};
-    std::uint64_t step_bytes = 256 * limits::mib;  // a step ends once it has replaced so much
-    std::uint64_t free_bytes_min = 0;              // that it leaves on the disk
+    std::uint64_t step_bytes = 256 * limits::mib;           // a step ends once it has replaced so much
+    std::uint64_t free_bytes_min = 0;                       // that it leaves on the disk
+    std::shared_ptr<const HiddenRecords> hidden = nullptr;  // these go as well, unless it is a compaction
 };
 
 class Rewrite {
@@ -54,6 +56,7 @@ class Rewrite {
     using OnBatch = std::function<Status(const record::BatchView&)>;
     Status read(os::Disk& disk, std::size_t segment, const GoOn& go_on, const OnBatch& on_batch) const;
     Status find_outdated(os::Disk& disk, const GoOn& go_on);
+    Status find_hidden(os::Disk& disk, const GoOn& go_on);
     bool is_removed(std::int64_t from, std::int64_t to) const;  // any of these offsets
     bool loses_records(std::size_t segment) const;
     Result<SegmentState> write(os::Disk& disk, std::size_t first, std::size_t end, const GoOn& go_on);
@@ -66,6 +69,7 @@ class Rewrite {
     std::vector<std::size_t> first_records_;  // of a compaction: by segment, its place in outdated_; then the end
     std::vector<bool> outdated_;              // by record
     std::uint64_t room_wanted_ = 0;
+    bool has_found_hidden_ = false;
 };
 
 struct PartitionFiles {

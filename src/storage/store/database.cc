@@ -162,6 +162,12 @@ class SqliteDatabase final : public Database {
         return emptied;
     }
 
+    std::uint64_t take_cache_misses() override {
+        int count = 0, highest = 0;
+        sqlite3_db_status(db_.get(), SQLITE_DBSTATUS_CACHE_MISS, &count, &highest, /*resetFlg=*/1);
+        return static_cast<std::uint32_t>(count);
+    }
+
     std::uint64_t growth_bytes() const override {
         const std::uint64_t bytes = vfs_ ? vfs_->database_pages * page_bytes_ : 0;
         return bytes - std::min(bytes, file_bytes_);

@@ -76,6 +76,8 @@ class Database {
     virtual Result<bool> checkpoint_truncate() = 0;
     // By how much the database's file grows when all of SQLite's log is copied into it. 0 where nobody waits for room.
     virtual std::uint64_t growth_bytes() const = 0;
+    // How many pages were not in SQLite's cache since the last call.
+    virtual std::uint64_t take_cache_misses() = 0;
     // Pins the database as of its last commit. The function that is returned writes that state to the new file `path`,
     // without a sync. It may run on another thread, beside later commits; until it is destroyed, SQLite's log cannot be
     // reset. Errors of both: io, disk_full, corrupt.

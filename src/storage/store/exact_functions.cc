@@ -14,6 +14,7 @@
 #include "base/reason.h"
 #include "record/exact_number.h"
 #include "store/detail/function_table.h"
+#include "store/native_calls.h"
 
 #include <algorithm>
 #include <functional>
@@ -33,13 +34,20 @@ void give_exact(sqlite3_context* context, const std::optional<ExactNumber>& numb
     give_string(context, number->held());
 }
 
+std::optional<ExactNumber> exact_of(const Value& value) {
+    if (value.type == ValueType::integer) return ExactNumber(value.integer);
+    return value.type == ValueType::real ? ExactNumber::of_real(value.real)
+                                         : ExactNumber::parse(trimmed(unquoted(value.text)));
+}
+
+bool has_too_many_digits(const ExactNumber& rounded, std::int64_t precision, int scale) {
+    return rounded.whole_digits() > precision - scale;
+}
+
 void make_exact(sqlite3_context* context, int, sqlite3_value** arguments) {
     const Value value = value_of(arguments[0]);
     if (value.type == ValueType::null) return;
-    if (value.type == ValueType::integer) return give_exact(context, ExactNumber(value.integer));
-    const std::optional<ExactNumber> number = value.type == ValueType::real
-                                                  ? ExactNumber::of_real(value.real)
-                                                  : ExactNumber::parse(trimmed(unquoted(value.text)));
+    const std::optional<ExactNumber> number = exact_of(value);
     if (!number)
         warn(context, ValueWarnings::Kind::number, value.type == ValueType::blob ? "" : argument_text(arguments[0]));
     give_exact(context, number);
@@ -57,7 +65,7 @@ void cast_exact(sqlite3_context* context, int, sqlite3_value** arguments) {
     const std::int64_t precision = sqlite3_value_int(arguments[1]);
     const int scale = sqlite3_value_int(arguments[2]);
     const ExactNumber rounded = number->rounded(scale);
-    if (rounded.whole_digits() > precision - scale) warn(context, ValueWarnings::Kind::digits, rounded.digits());
+    if (has_too_many_digits(rounded, precision, scale)) warn(context, ValueWarnings::Kind::digits, rounded.digits());
     give_exact(context, rounded);
 }
 
@@ -121,7 +129,40 @@ void compute_exact(sqlite3_context* context, int, sqlite3_value** arguments) {
     if (a && b) give_exact(context, Operation()(*a, *b));
 }
 
+// `compute` returns nothing where the function warns.
+template <class Compute>
+NativeCall giving_exact(Compute compute) {
+    const auto held = [compute](const Value& value, std::string& scratch) -> std::optional<Value> {
+        const std::optional<ExactNumber> number = compute(value);
+        if (!number || !number->fits()) return std::nullopt;
+        scratch = number->held();
+        return Value::of(scratch);
+    };
+    return {held, true};
+}
+
 }  // namespace
+
+NativeCall native_exact_call(std::string_view name, std::span<const Value> fixed) {
+    if (name == "weir_exact") return giving_exact([](const Value& value) { return exact_of(value); });
+    if (name == "weir_exact_real") {
+        return {[](const Value& held, std::string&) -> std::optional<Value> {
+            const std::optional<ExactNumber> number = ExactNumber::of_held(held.text);
+            return number ? std::optional(Value::of(number->real())) : std::nullopt;
+        }};
+    }
+    const bool is_cast = name == "weir_exact_cast" && fixed.size() == 2;
+    if (!is_cast && (name != "weir_exact_round" || fixed.size() != 1)) return {};
+    const auto scale = static_cast<int>(fixed.back().integer);
+    return giving_exact(
+        [is_cast, scale, precision = fixed[0].integer](const Value& held) -> std::optional<ExactNumber> {
+            const std::optional<ExactNumber> number = ExactNumber::of_held(held.text);
+            if (!number) return std::nullopt;
+            ExactNumber rounded = number->rounded(scale);
+            if (is_cast && has_too_many_digits(rounded, precision, scale)) return std::nullopt;
+            return rounded;
+        });
+}
 
 Status register_exact_functions(sqlite3* db, ValueWarnings* warnings) {
     TRY(register_canonical_forms(db, warnings));

@@ -11,6 +11,7 @@
 #include "store/database.h"
 #include "store/detail/function_table.h"
 #include "store/detail/guards.h"
+#include "store/detail/known_members.h"
 #include "store/detail/native_condition.h"
 #include "store/detail/pattern.h"
 #include "store/detail/sqlite.h"
@@ -52,6 +53,7 @@ struct BatchSource {
     const std::uint32_t* rows = nullptr;  // null: row i is i
     std::size_t begin = 0;                // positions [begin, end) of `rows`
     std::size_t end = 0;
+    mutable std::vector<detail::KnownMembers> known;  // by column, once a batch has had members
 };
 
 struct BatchTable : sqlite3_vtab {
@@ -115,6 +117,14 @@ int batch_column(sqlite3_vtab_cursor* raw, sqlite3_context* context, int index) 
         return SQLITE_OK;
     }
     if (c >= source.batch->columns.size()) return SQLITE_OK;
+    if (!source.known.empty() && source.known[c].has_values) {
+        source.known[c].row = row;
+        if (source.columns[c].is_untyped)
+            detail::set_result(context, source.known[c].value(""), true);
+        else
+            sqlite3_result_pointer(context, &source.known[c], detail::known_members_type, nullptr);
+        return SQLITE_OK;
+    }
     const record::ColumnData& column = source.batch->columns[c];
     if (column.present[row] == 0) return SQLITE_OK;  // NULL is what a context begins with
     if (source.columns[c].is_untyped) {
@@ -272,6 +282,7 @@ class SqliteExpression final : public Expression {
         std::string all = "SELECT ";
         for (std::size_t i = 0; i < sql_.size(); ++i)  // the line break ends a comment
             append_all(all, i > 0 ? ", " : "", shortens ? shorten : "", "(", guarded_[i], "\n)");
+        reads_.assign(source_.columns.size(), 0);
         all_ = TRY(prepare(all + " FROM batch", "", ""));
         CHECK(sqlite3_column_count(all_.get()) == static_cast<int>(sql_.size()));
         sqlite3_limit(db, SQLITE_LIMIT_LENGTH, static_cast<int>(made_bytes_max_));
@@ -291,6 +302,15 @@ class SqliteExpression final : public Expression {
         out.failure.clear();
         out.failures.clear();
         texts_.clear();
+        if (batch.columns.member && source_.known.empty())
+            source_.known = detail::find_known_members(source_.columns, guarded_, reads_);
+        for (std::size_t c = 0; c < source_.known.size(); ++c)
+            source_.known[c].use(batch, c);
+        if (!rows.empty() && std::ranges::any_of(source_.known, &detail::KnownMembers::has_values) &&
+            TRY(evaluate_distinct(rows, out))) {
+            source_.batch = nullptr;
+            return {};
+        }
 
         std::size_t row = 0;
         while (true) {
@@ -325,11 +345,7 @@ class SqliteExpression final : public Expression {
             if (row == count) break;
         }
         CHECK(row == count);
-        for (const std::size_t index : texts_) {  // `bytes` no longer moves
-            Value& value = out.values[index];
-            value.text = std::string_view(out.bytes).substr(static_cast<std::size_t>(value.integer), value.text.size());
-            value.integer = 0;
-        }
+        place_texts(out);
         source_.batch = nullptr;
         return {};
     }
@@ -362,6 +378,72 @@ class SqliteExpression final : public Expression {
         texts_.push_back(static_cast<std::size_t>(&to - out.values.data()));
     }
 
+    void place_texts(Evaluated& out) const {
+        for (const std::size_t index : texts_) {  // `bytes` no longer moves
+            Value& value = out.values[index];
+            value.text = std::string_view(out.bytes).substr(static_cast<std::size_t>(value.integer), value.text.size());
+            value.integer = 0;
+        }
+    }
+
+    Status prepare_apart() {
+        for (std::size_t e = apart_.size(); e < guarded_.size(); ++e) {
+            apart_.push_back(TRY(prepare("SELECT (", guarded_[e], "\n) FROM batch")));
+            apart_reads_.push_back(last_reads_);
+        }
+        return {};
+    }
+
+    // Evaluates each expression once for the rows that have the same members. False: a row fails, warns or is too
+    // large. Nothing is counted then, and all rows must be evaluated in the usual way.
+    Result<bool> evaluate_distinct(std::span<const std::uint32_t> rows, Evaluated& out) {
+        TRY(prepare_apart());
+        for (std::size_t e = terms_.size(); e < sql_.size(); ++e)
+            terms_.emplace_back(source_.columns, guarded_[e], apart_reads_[e], source_.known);
+        std::vector<std::uint32_t> distinct, places;
+        std::vector<Value> results;
+        std::size_t text_bytes = 0;  // as if no rows shared theirs
+        bool is_plain = true;
+        for (std::size_t e = 0; is_plain && e < sql_.size(); ++e) {
+            terms_[e].choose(rows, distinct, places);
+            source_.rows = distinct.data();
+            source_.end = distinct.size();
+            is_plain = evaluate_plainly(apart_[e].get(), results, out.bytes);
+            for (std::size_t i = 0; is_plain && i < rows.size(); ++i) {
+                Value& value = out.values[i * sql_.size() + e];
+                value = places[i] == detail::MemberTerm::is_given ? terms_[e].given(rows[i]) : results[places[i]];
+                text_bytes += value.text.size();
+                if (value.type == ValueType::text || value.type == ValueType::blob)
+                    texts_.push_back(i * sql_.size() + e);
+            }
+        }
+        is_plain = is_plain && text_bytes <= bounds_.batch_bytes;
+        source_.rows = rows.data();
+        source_.end = rows.size();
+        if (!is_plain) {
+            texts_.clear();
+            out.bytes.clear();
+        }
+        place_texts(out);
+        return is_plain;
+    }
+
+    // Texts wait in `bytes`, as in keep().
+    bool evaluate_plainly(sqlite3_stmt* statement, std::vector<Value>& results, std::string& bytes) {
+        results.clear();
+        while (results.size() < source_.end && sqlite3_step(statement) == SQLITE_ROW) {
+            Value value = detail::value_of(sqlite3_column_value(statement, 0));
+            if (value.text.size() > bounds_.value_bytes || bytes.size() > bounds_.batch_bytes) break;
+            if (value.type == ValueType::text || value.type == ValueType::blob) {
+                value.integer = static_cast<std::int64_t>(bytes.size());
+                bytes.append(value.text);
+            }
+            results.push_back(value);
+        }
+        sqlite3_reset(statement);
+        return !take_unreadable() && results.size() == source_.end;
+    }
+
     // A shallow one keeps its text, so that errors have their positions. Guards also need room on SQLite's stack.
     static void flatten_if_deep(std::string& sql) {
         constexpr std::size_t shallow_bytes_max = 200, shallow_height_max = 8, short_chain_terms_max = 64;
@@ -375,10 +457,7 @@ class SqliteExpression final : public Expression {
     }
 
     Status evaluate_apart(std::size_t row, Evaluated& out) {
-        if (apart_.empty()) {
-            for (const std::string& sql : guarded_)
-                apart_.push_back(TRY(prepare("SELECT (", sql, "\n) FROM batch")));
-        }
+        TRY(prepare_apart());
         const std::size_t end = source_.end;
         source_.begin = row;
         source_.end = row + 1;
@@ -466,6 +545,7 @@ class SqliteExpression final : public Expression {
     Result<Prepared> prepare(std::string_view prefix, std::string_view expression, std::string_view suffix) {
         const std::string sql = concat(prefix, expression, suffix);
         selects_ = 0;
+        last_reads_ = 0;
         refused_.clear();
         refused_word_.clear();
         sqlite3_stmt* raw = nullptr;
@@ -517,7 +597,10 @@ class SqliteExpression final : public Expression {
                     return false;
                 }
                 for (std::size_t i = 0; i < source_.columns.size(); ++i) {
-                    if (source_.columns[i].name == column) columns_used_[i] = true;
+                    if (source_.columns[i].name != column) continue;
+                    columns_used_[i] = true;
+                    ++last_reads_;
+                    if (all_ == nullptr && i < reads_.size()) ++reads_[i];
                 }
                 return true;
             }
@@ -543,6 +626,8 @@ class SqliteExpression final : public Expression {
     const std::size_t made_bytes_max_;  // by a function; a view's over a long event: made_bytes_of()
     std::vector<std::string> guarded_;  // the same with guards, which is what runs
     std::vector<bool> columns_used_;
+    std::vector<std::size_t> reads_;  // by column: how often `all_` names it
+    std::size_t last_reads_ = 0;      // of all columns, in the statement that was prepared last
     int selects_ = 0;
     std::string refused_, refused_word_;  // why, and which word of the expression
     Error first_failure_;                 // see first_failure()
@@ -550,7 +635,9 @@ class SqliteExpression final : public Expression {
     Connection db_;
     Prepared all_, decided_;
     bool has_looked_for_condition_ = false;
-    std::vector<Prepared> apart_;     // each expression alone, made when the first row fails
+    std::vector<Prepared> apart_;  // each expression alone, made when it is first needed
+    std::vector<std::size_t> apart_reads_;
+    std::vector<detail::MemberTerm> terms_;
     std::vector<std::size_t> texts_;  // indices of text and blob values of this evaluation
 };
 
@@ -624,10 +711,30 @@ bool chooses(const syntax::Expr& expr) {
            (is_call && (expr.text == "iif" || expr.text == "coalesce" || expr.text == "ifnull"));
 }
 
-// Returns the largest calls, casts and operations that read no column, except those in a branch.
-std::vector<const syntax::Expr*> constant_parts(const syntax::Expr& root) {
+// An argument with which a function can fail whatever the others are, and a call that tries it.
+struct DecidingArgument {
+    std::string_view function;
+    std::size_t index;
+    std::string_view before, after;
+};
+constexpr std::array deciding_arguments{
+    DecidingArgument{"split_part", 2, "split_part('a', ',', ", ")"},
+    DecidingArgument{"encode", 1, "encode('a', ", ")"},
+    DecidingArgument{"level_name", 1, "level_name('1', ", ")"},
+    DecidingArgument{"strftime", 0, "strftime(", ", '2020-01-01')"},
+};
+
+struct ConstantPart {
+    const syntax::Expr* expr;
+    std::string_view before = {}, after = {};  // what is evaluated around it
+};
+
+// Returns the largest calls, casts and operations that read no column, and the deciding arguments that read none,
+// except those in a branch.
+std::vector<ConstantPart> constant_parts(const syntax::Expr& root) {
     using syntax::Kind;
-    std::vector<const syntax::Expr*> all{&root}, parts;
+    std::vector<const syntax::Expr*> all{&root};
+    std::vector<ConstantPart> parts;
     for (std::size_t next = 0; next < all.size(); ++next)
         std::ranges::copy(all[next]->args, std::back_inserter(all));
     std::set<const syntax::Expr*> varying;
@@ -638,10 +745,16 @@ std::vector<const syntax::Expr*> constant_parts(const syntax::Expr& root) {
     for (std::size_t next = 0; next < all.size(); ++next) {
         const syntax::Expr& expr = *all[next];
         const bool is_value = expr.kind == Kind::call || expr.kind == Kind::cast || expr.kind == Kind::binary;
-        if (!varies(&expr) && (is_value || chooses(expr)))
-            parts.push_back(&expr);
-        else
-            all.insert(all.end(), expr.args.begin(), chooses(expr) ? expr.args.begin() + 1 : expr.args.end());
+        if (!varies(&expr) && (is_value || chooses(expr))) {
+            parts.push_back({&expr});
+            continue;
+        }
+        all.insert(all.end(), expr.args.begin(), chooses(expr) ? expr.args.begin() + 1 : expr.args.end());
+        for (const DecidingArgument& one : deciding_arguments) {
+            if (expr.kind == Kind::call && expr.text == one.function && one.index < expr.args.size() &&
+                !varies(expr.args[one.index]))
+                parts.push_back({expr.args[one.index], one.before, one.after});
+        }
     }
     return parts;
 }
@@ -651,11 +764,11 @@ Status check_constant_parts(const std::string& sql, Use use, int semantics) {
     const auto parsed = syntax::read_expression(sql, syntax::Grammar::sqlite);
     if (!parsed) return {};
     const syntax::Tree& tree = parsed.value().tree;
-    const std::vector<const syntax::Expr*> parts = constant_parts(*parsed.value().root);
+    const std::vector<ConstantPart> parts = constant_parts(*parsed.value().root);
     for (std::size_t from = 0; from < parts.size(); from += parts_at_once) {
         std::vector<std::string> texts;
         for (std::size_t i = from; i < std::min(parts.size(), from + parts_at_once); ++i)
-            texts.emplace_back(tree.text(parts[i]->span));
+            texts.push_back(concat(parts[i].before, tree.text(parts[i].expr->span), parts[i].after));
         SqliteExpression constants(record::Schema(), texts, use, ResultBounds(), semantics);
         TRY(constants.compile());
         record::ColumnBatch one_row;
@@ -667,9 +780,10 @@ Status check_constant_parts(const std::string& sql, Use use, int semantics) {
         const std::string why = failure.why == record::Omission::failed && !result.failure.empty()
                                     ? result.failure
                                     : std::string(record::omission_text(failure.why));
-        return Error{Errc::invalid_argument,
-                     concat("a part that reads no column fails, whatever the event is: ", why, ". Correct that part"),
-                     0, static_cast<std::int64_t>(tree.tokens[parts[from + failure.expression]->span.first].position)};
+        return Error{
+            Errc::invalid_argument,
+            concat("a part that reads no column fails, whatever the event is: ", why, ". Correct that part"), 0,
+            static_cast<std::int64_t>(tree.tokens[parts[from + failure.expression].expr->span.first].position)};
     }
     return {};
 }

@@ -1,9 +1,7 @@
 #include "store/detail/function_table.h"
 
-#include "base/ascii.h"
 #include "base/utf8.h"
 #include "record/json_look_up.h"
-#include "record/time.h"
 #include "record/written_values.h"
 #include "types/functions.h"
 
@@ -11,47 +9,6 @@
 #include <array>
 
 namespace weir::store::detail {
-namespace {
-
-// Says whether the text is one to three digits, and then groups of three behind `separator`.
-bool is_in_thousands(std::string_view text, char separator) {
-    for (; text.size() > 4; text.remove_suffix(4))
-        if (text[text.size() - 4] != separator || !is_digits(text.substr(text.size() - 3))) return false;
-    return text.size() <= 3 && is_digits(text) && text[0] != '0';
-}
-
-// Returns how to make a number of such text, or nothing if its commas are no part of a number.
-std::string_view advice_on_commas(std::string_view value) {
-    value = trimmed(unquoted(value));
-    if (value.starts_with('-') || value.starts_with('+')) value.remove_prefix(1);
-    const std::size_t comma = value.find(',');
-    if (comma == std::string_view::npos) return "";
-    const std::string_view whole = value.substr(0, comma);
-    const bool has_fraction = is_digits(value.substr(comma + 1));
-    const bool is_decimal = has_fraction && is_digits(whole);
-    const std::size_t point = value.find('.');
-    const bool has_thousands = (point == std::string_view::npos || is_digits(value.substr(point + 1))) &&
-                               is_in_thousands(value.substr(0, point), ',');
-    if (is_decimal && has_thousands)
-        return "; replace(x, ',', '') removes thousands separators, and replace(x, ',', '.') reads a decimal comma";
-    if (has_thousands) return "; replace(x, ',', '') removes thousands separators";
-    if (is_decimal) return "; replace(x, ',', '.') reads a decimal comma";
-    if (!has_fraction || !is_in_thousands(whole, '.')) return "";
-    return "; replace(replace(x, '.', ''), ',', '.') reads a decimal comma behind thousands separators";
-}
-
-// Returns how to make a number of such text, or nothing if no way is known.
-std::string advice_on_number(std::string_view value) {
-    if (const std::string_view advice = advice_on_commas(value); !advice.empty()) return std::string(advice);
-    value = trimmed(unquoted(value));
-    if (record::is_written_duration(value)) return concat("; ", record::duration_advice);
-    if (record::parse_time(value)) return "; to compute with a time, write x::timestamp";
-    const std::string_view format = record::number_format_for(value);
-    return format.empty() ? ""
-                          : concat("; a stream's column reads it after ALTER COLUMN x TYPE REAL FORMAT '", format, "'");
-}
-
-}  // namespace
 
 void ValueWarnings::add(Kind kind, std::string_view value) {
     const auto number = static_cast<unsigned>(kind);
@@ -78,7 +35,7 @@ void ValueWarnings::add(Kind kind, std::string_view value) {
     constexpr std::array<std::string_view, 3> kinds = {"a number", "a time", "true or false"};
     std::string text =
         concat("text that is not ", kinds[number], " was left out as NULL, such as '", cut_utf8(value, 40), "'");
-    if (kind == Kind::number) text += advice_on_number(value);
+    if (kind == Kind::number) text += record::advice_on_number(unquoted(value));
     all_.emplace_back(WarningCode::unreadable_value, std::move(text));
 }
 

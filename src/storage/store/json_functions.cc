@@ -14,6 +14,7 @@
 #include "record/json_look_up.h"
 #include "record/json_syntax.h"
 #include "store/detail/function_table.h"
+#include "store/detail/known_members.h"
 #include "store/native_functions.h"
 
 #include <memory>
@@ -45,24 +46,10 @@ std::string_view text_of_value(sqlite3_value* value) {
 
 // Null: it is no path.
 std::unique_ptr<Access> access_by(sqlite3_value* operand, Gives gives) {
-    auto access = std::make_unique<Access>();
-    const auto add = [&access](std::string_view path) {
-        const auto steps = record::parse_sql_path(path);
-        if (steps) access->ways.emplace_back(*steps);
-        return steps.has_value();
-    };
-    const std::string text(text_of_value(operand));
-    if (text.starts_with('$') || gives == Gives::extract) {
-        if (!add(text)) return nullptr;
-        return access;
-    }
-    if (sqlite3_value_type(operand) != SQLITE_INTEGER)
-        access->ways.emplace_back(std::vector<JsonStep>{{JsonStep::Kind::member, text, 0}});
-    if (is_digits(text))
-        add("$[" + text + "]");
-    else if (text.find_first_of(".[") != std::string::npos)
-        add((text.starts_with('[') ? "$" : "$.") + text);
-    return access;
+    const std::string_view text = text_of_value(operand);
+    if (gives == Gives::extract && !text.starts_with('$')) return nullptr;
+    auto ways = json_ways(text, sqlite3_value_type(operand) == SQLITE_INTEGER);
+    return ways ? std::make_unique<Access>(Access{std::move(*ways), {}}) : nullptr;
 }
 
 void give_piece(sqlite3_context* context, const JsonPiece& piece, Gives gives) {
@@ -79,6 +66,8 @@ void give_piece(sqlite3_context* context, const JsonPiece& piece, Gives gives) {
 
 template <Gives gives>
 void read_json(sqlite3_context* context, int, sqlite3_value** arguments) {
+    if (const auto* known = static_cast<const KnownMembers*>(sqlite3_value_pointer(arguments[0], known_members_type)))
+        return set_result(context, known->value(text_of_value(arguments[1])), true);
     if (sqlite3_value_type(arguments[0]) == SQLITE_NULL || sqlite3_value_type(arguments[1]) == SQLITE_NULL) return;
     auto* access = static_cast<Access*>(sqlite3_get_auxdata(context, 1));
     std::unique_ptr<Access> made;

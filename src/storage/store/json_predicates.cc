@@ -2,6 +2,7 @@
 //
 //   weir_json_has(j, name)     j ? name: an object has that member, or an array that string
 //   weir_json_contains(a, b)   a @> b, by PostgreSQL's rules
+//   weir_one_spelling(x, n)    9 and "9" both as a number or both as text, as the statement's first with this n is
 //   weir_json_as(x, text)      `text` if it says the number x, where 'true' and 'false' say 1 and 0; else x
 //   weir_spelling(x)           a number as its shortest text without an exponent, so 7.0 is '7'; else x
 #include "base/reason.h"
@@ -101,7 +102,21 @@ void spell_number(sqlite3_context* context, int, sqlite3_value** arguments) {
     give_string(context, std::string_view(begin, written.ptr));
 }
 
+void give_one_spelling(sqlite3_context* context, int count, sqlite3_value** arguments) {
+    const Value value = value_of(arguments[0]), number = group_key_of(value);
+    if (!number.is_number()) return sqlite3_result_value(context, arguments[0]);
+    auto& as_text = static_cast<AggregateContext*>(sqlite3_user_data(context))->spells_as_text;
+    if (as_text.try_emplace(sqlite3_value_int64(arguments[1]), !value.is_number()).first->second)
+        return spell_number(context, count, arguments);
+    set_result(context, number);
+}
+
 }  // namespace
+
+Status register_one_spelling(sqlite3* db, AggregateContext* shared) {
+    constexpr ScalarFunction functions[] = {{"weir_one_spelling", 2, give_one_spelling}};
+    return register_scalars(db, functions, shared);
+}
 
 Status register_json_predicates(sqlite3* db) {
     constexpr ScalarFunction functions[] = {{"weir_json_as", 2, json_as_text},

@@ -1,6 +1,8 @@
 #include "store/native_functions.h"
 
+#include "base/ascii.h"
 #include "store/detail/pattern.h"
+#include "store/native_calls.h"
 
 #include <algorithm>
 #include <charconv>
@@ -39,11 +41,45 @@ Value value_of_piece(const record::JsonPiece& piece, std::string& scratch) {
     return Value::of(scratch);
 }
 
+Value json_of_piece(const record::JsonPiece& piece, std::string& scratch) {
+    if (piece.kind == record::JsonPiece::Kind::absent) return Value::null();
+    return Value::of(std::string_view(scratch = record::compact_json(piece.raw)));
+}
+
+std::optional<std::vector<record::JsonLookUp>> json_ways(std::string_view operand, bool is_integer) {
+    std::vector<record::JsonLookUp> ways;
+    const auto add = [&ways](std::string_view path) {
+        const auto steps = record::parse_sql_path(path);
+        if (steps) ways.emplace_back(*steps);
+        return steps.has_value();
+    };
+    if (operand.starts_with('$')) return add(operand) ? std::optional(std::move(ways)) : std::nullopt;
+    const std::string text(operand);
+    if (!is_integer) ways.emplace_back(std::vector<record::JsonStep>{{record::JsonStep::Kind::member, text, 0}});
+    if (is_digits(text))
+        add("$[" + text + "]");
+    else if (text.find_first_of(".[") != std::string::npos)
+        add((text.starts_with('[') ? "$" : "$.") + text);
+    return ways;
+}
+
 std::function<bool(std::string_view text)> like_matcher(std::string_view pattern) {
     if (pattern.size() > detail::Pattern::short_bytes_max) return nullptr;
     return [compiled = detail::Pattern(detail::PatternKind::unicode_like, pattern)](std::string_view text) {
         return compiled.matches(text).value_or(false);
     };
+}
+
+NativeCall native_call(std::string_view name, std::span<const Value> fixed) {
+    if (name == "date_part")
+        return fixed.size() == 1 && fixed[0].type == ValueType::text ? detail::native_time_part(fixed[0].text)
+                                                                     : NativeCall();
+    const auto is_small_integer = [](const Value& value) {
+        return value.type == ValueType::integer && value.integer >= INT16_MIN && value.integer <= INT16_MAX;
+    };
+    if (!std::ranges::all_of(fixed, is_small_integer)) return {};
+    if (name == "lower" || name == "upper") return detail::native_change_of_case(name == "upper");
+    return name == "round" ? detail::native_round(fixed) : detail::native_exact_call(name, fixed);
 }
 
 // Each byte but those of the form 10xxxxxx begins a character. Eight are looked at together.

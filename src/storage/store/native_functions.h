@@ -9,9 +9,11 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace weir::store {
 
@@ -37,6 +39,10 @@ inline int order_of(const Value& a, const Value& b) {
 
 // What `->>` gives for a piece that is not malformed. Text points into the piece or into `scratch`.
 Value value_of_piece(const record::JsonPiece& piece, std::string& scratch);
+
+Value json_of_piece(const record::JsonPiece& piece, std::string& scratch);  // the same for `->`
+// Where the right operand of `->` or `->>` leads: the first way that finds something counts. nullopt: it is a bad path.
+std::optional<std::vector<record::JsonLookUp>> json_ways(std::string_view operand, bool is_integer);
 
 // `text LIKE pattern` in a query. Empty: the pattern is too long.
 std::function<bool(std::string_view text)> like_matcher(std::string_view pattern);

@@ -135,6 +135,7 @@ class SqliteReader final : public Reader {
         TRY(detail::register_once_table(db));
         TRY(detail::register_postgres_functions(db));
         TRY(detail::register_aggregate_functions(db, &warnings_));
+        TRY(detail::register_one_spelling(db, &warnings_));
         TRY(detail::register_source_module(db, &registry_));
         registry_.go_on = [this] { return may_go_on(); };
         // The added names outlive a query and its spill files, so their database never leaves its cache.

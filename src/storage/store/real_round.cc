@@ -7,6 +7,7 @@
 #include <array>
 #include <cmath>
 #include <cstdint>
+#include <optional>
 
 namespace weir::store::detail {
 namespace {
@@ -47,6 +48,18 @@ int normalise(long double& value) {
     return exponent;
 }
 
+// The steps of real_round() err by less than 10^-3 of the last digit while the result has at most 11 digits. So they
+// find the nearest number unless the value is almost halfway between two. Returns nothing in the other cases.
+std::optional<double> round_far_from_half(double value, int digits) {
+    constexpr std::array<double, 9> powers{1, 1e1, 1e2, 1e3, 1e4, 1e5, 1e6, 1e7, 1e8};
+    if (digits >= std::ssize(powers)) return std::nullopt;
+    const double power = powers[static_cast<std::size_t>(digits)], scaled = std::fabs(value) * power;
+    if (scaled < 1 || scaled > 1e11) return std::nullopt;
+    const auto nearest = std::floor(scaled + 0.5);
+    if (std::fabs(scaled - nearest) > 0.499) return std::nullopt;
+    return static_cast<double>(static_cast<long double>(std::copysign(nearest, value)) / power);
+}
+
 }  // namespace
 
 double real_round(double value, int digits) {
@@ -54,6 +67,7 @@ double real_round(double value, int digits) {
     if (!(std::fabs(value) <= whole_from)) return value;
     digits = std::clamp(digits, 0, decimals_max);
     if (digits == 0) return static_cast<double>(static_cast<std::int64_t>(value + (value < 0 ? -0.5 : 0.5)));
+    if (const std::optional<double> rounded = round_far_from_half(value, digits)) return *rounded;
 
     long double left = std::fabs(value);
     double half = half_of_last(digits);

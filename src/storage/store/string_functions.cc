@@ -5,6 +5,7 @@
 #include "store/detail/function_table.h"
 #include "store/detail/pattern.h"
 #include "store/flow_format.h"
+#include "store/native_calls.h"
 #include "store/native_functions.h"
 
 #include <algorithm>
@@ -26,20 +27,27 @@ std::size_t front_bytes(std::string_view text, std::int64_t count) {
 
 // Bytes that are not UTF-8 stay as they are.
 template <class Change>
-void give_changed(sqlite3_context* context, int count, sqlite3_value** arguments, Change change) {
-    if (has_null(count, arguments)) return;
-    const std::string_view text = argument_text(arguments[0]);
-    std::string out;
+void write_changed(std::string_view text, Change change, std::string& out) {
+    out.clear();
     out.reserve(text.size());
     for (const char *at = text.data(), *const end = at + text.size(); at < end;) {
         const char* const from = at;
         const bool is_stray = continues(*at);
         const char32_t c = read_character(at, end), changed = is_stray ? c : change(c);
-        if (changed == c)
-            out.append(from, at);
-        else
+        if (changed != c)
             append_code_point(out, changed);
+        else if (at == from + 1)
+            out += *from;
+        else
+            out.append(from, at);
     }
+}
+
+template <class Change>
+void give_changed(sqlite3_context* context, int count, sqlite3_value** arguments, Change change) {
+    if (has_null(count, arguments)) return;
+    std::string out;
+    write_changed(argument_text(arguments[0]), change, out);
     give_string(context, out);
 }
 
@@ -176,6 +184,15 @@ void capitalise_words(sqlite3_context* context, int count, sqlite3_value** argum
 }
 
 }  // namespace
+
+NativeCall native_change_of_case(bool to_upper) {
+    const auto compute = [to_upper](const Value& value, std::string& scratch) -> std::optional<Value> {
+        if (value.type != ValueType::text) return std::nullopt;
+        write_changed(value.text, to_upper ? upper_case : lower_case, scratch);
+        return Value::of(scratch);
+    };
+    return {compute, true};
+}
 
 Status register_later_string_functions(sqlite3* db) {
     constexpr ScalarFunction functions[] = {

@@ -42,6 +42,7 @@
 #include "record/time_math.h"
 #include "store/detail/function_table.h"
 #include "store/functions.h"
+#include "store/native_calls.h"
 
 #include <cmath>
 #include <map>
@@ -190,6 +191,11 @@ void calendar_bucket(sqlite3_context* context, int count, sqlite3_value** argume
     if (const auto clock = zone_argument(context, arguments, 2)) give_ms(context, clock->bucket_start(*ms, *size));
 }
 
+Value shown_part(record::TimeField field, double part) {
+    const bool has_fraction = field == record::TimeField::epoch || field == record::TimeField::second;
+    return has_fraction ? Value::of(part) : Value::of(static_cast<std::int64_t>(part));
+}
+
 template <bool is_duration>
 void time_part(sqlite3_context* context, int count, sqlite3_value** arguments) {
     using record::TimeField;
@@ -206,8 +212,7 @@ void time_part(sqlite3_context* context, int count, sqlite3_value** arguments) {
     if (!ms) return;
     const double part =
         is_duration ? record::field_of_duration(*field, *ms).value_or(0) : record::field_of_time(*field, *ms);
-    if (*field == TimeField::epoch || *field == TimeField::second) return sqlite3_result_double(context, part);
-    sqlite3_result_int64(context, static_cast<std::int64_t>(part));
+    set_result(context, shown_part(*field, part));
 }
 
 void count_boundaries(sqlite3_context* context, int count, sqlite3_value** arguments) {
@@ -394,6 +399,15 @@ Status register_microsecond_functions(sqlite3* db, ValueWarnings* warnings, bool
         {"weir_us_try", 1, cast_to_microseconds<true>},
     };
     return register_scalars(db, functions, warnings);
+}
+
+NativeCall native_time_part(std::string_view field) {
+    const std::optional<record::TimeField> known = record::time_field(field);
+    if (!known) return {};
+    return {[wanted = *known](const Value& time, std::string&) -> std::optional<Value> {
+        if (time.type != ValueType::integer || !record::is_calendar_time(time.integer)) return std::nullopt;
+        return shown_part(wanted, record::field_of_time(wanted, time.integer));
+    }};
 }
 
 Status register_time_functions(sqlite3* db, ValueWarnings* warnings, bool bad_time_is_null) {

@@ -21,6 +21,7 @@
 #include "store/detail/function_table.h"
 #include "store/detail/real_text.h"
 #include "store/json_key.h"
+#include "store/native_calls.h"
 #include "store/native_functions.h"
 #include "syntax/tokens.h"
 
@@ -168,15 +169,19 @@ void extreme_argument(sqlite3_context* context, int count, sqlite3_value** argum
     if (best != nullptr) sqlite3_result_value(context, best);
 }
 
+double rounded_to_digits(double number, int digits) {
+    double step = 1;
+    for (int i = std::max(digits, -22); i < 0; ++i)  // 1e22 is the last exact one
+        step *= 10;
+    return real_round(number / step, digits) * step;
+}
+
 void round_to_digits(sqlite3_context* context, int count, sqlite3_value** arguments) {
     if (has_null(count, arguments)) return;
     const Value number = number_argument(context, arguments[0]);
     if (number.type == ValueType::null) return;
     const int digits = count == 2 ? sqlite3_value_int(arguments[1]) : 0;
-    double step = 1;
-    for (int i = std::max(digits, -22); i < 0; ++i)  // 1e22 is the last exact one
-        step *= 10;
-    sqlite3_result_double(context, real_round(number.as_double() / step, digits) * step);
+    sqlite3_result_double(context, rounded_to_digits(number.as_double(), digits));
 }
 
 void cast_to_decimal(sqlite3_context* context, int count, sqlite3_value** arguments) {
@@ -210,6 +215,14 @@ Value number_argument(sqlite3_context* context, sqlite3_value* argument) {
     if (number.type == ValueType::null)
         warn(context, ValueWarnings::Kind::number, value.type == ValueType::text ? value.text : "");
     return number;
+}
+
+NativeCall native_round(std::span<const Value> fixed) {
+    const int digits = fixed.empty() ? 0 : static_cast<int>(fixed[0].integer);
+    return {[digits](const Value& value, std::string&) -> std::optional<Value> {
+        if (!value.is_number()) return std::nullopt;
+        return Value::of(rounded_to_digits(value.as_double(), digits));
+    }};
 }
 
 Status register_value_functions(sqlite3* db, ValueWarnings* warnings) {

@@ -26,3 +26,25 @@ INSERT OR REPLACE INTO newest SELECT 'least', id FROM s ORDER BY id DESC;
 SELECT id FROM newest WHERE k = 'least';
 --> id
 --> 1
+-- A plain view or a UNION hides the order of arrival. That matters only if rows with one key differ.
+CREATE VIEW plain AS SELECT k, id, ts FROM s;
+INSERT OR REPLACE INTO newest SELECT k, id FROM plain;
+--> error: give the SELECT an ORDER BY
+INSERT OR REPLACE INTO newest SELECT k, id FROM s UNION ALL SELECT 'z', 0;
+--> error: the partitions of s would decide
+INSERT OR REPLACE INTO newest SELECT k, 7 FROM plain;
+INSERT OR REPLACE INTO newest SELECT k, max(id) FROM plain GROUP BY k;
+INSERT OR REPLACE INTO newest SELECT k, id FROM plain ORDER BY ts;
+SELECT id FROM newest WHERE k = 'e';
+--> id
+--> 1
+-- Only an ORDER BY of the rows themselves counts, and a joined stream has no order either.
+INSERT OR REPLACE INTO newest SELECT k, id FROM plain WHERE id IN (SELECT id FROM oldest ORDER BY k);
+--> error: the partitions of s would decide
+INSERT OR REPLACE INTO newest SELECT k, s.id FROM oldest JOIN s USING (k);
+--> error: the partitions of s would decide
+CREATE VIEW sorted AS SELECT k, id FROM s ORDER BY ts;
+INSERT OR REPLACE INTO newest WITH w AS (SELECT * FROM sorted) SELECT * FROM w;
+-- The last keys of a long result are checked too.
+INSERT OR REPLACE INTO newest SELECT value, 0 FROM generate_series(1, 500000) UNION ALL SELECT k, id FROM s;
+--> error: the partitions of s would decide

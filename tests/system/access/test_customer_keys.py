@@ -94,6 +94,8 @@ STATEMENTS = {
     "FlushView": ["FLUSH pages"],
     "ChangeOmissions": ["ALTER MATERIALIZED VIEW pages RESEND UNMATCHED EVENTS",
                         "ALTER MATERIALIZED VIEW pages ACCEPT OMISSIONS"],
+    "CreateIndex": ["CREATE INDEX i ON notes (body)"],
+    "DropIndex": ["DROP INDEX i"],
     "DropObject": ["DROP TABLE notes"],
     "ChangeConnector": ["CREATE SINK k FROM events INTO out"],
     "ChangeAlert": ["CREATE ALERT a AS SELECT page FROM events"],
@@ -190,7 +192,7 @@ def test_per_customer_key_is_decided_on_every_route() -> None:
 
 
 def test_per_customer_key_is_decided_for_every_statement() -> None:
-    declared = re.findall(r"using Statement = std::variant<(.*?)>;",
+    declared = re.findall(r"using Statement =\s+std::variant<(.*?)>;",
                           Path(ROOT, "src/language/sql/statement.h").read_text(), re.S)[0]
     assert set(re.findall(r"\w+", declared)) == set(STATEMENTS), "decide whether a per-customer key may run it"
     with with_keys(Server(env=KEYS)) as (server, reader, writer):

@@ -175,7 +175,12 @@ def test_a_copy_of_customers_rows_needs_a_target_with_a_clause() -> None:
                 session.execute(COPIES[-1])
         sql(server, "INSERT INTO kept SELECT * FROM notes")
         sql(server, "CREATE TABLE totals (n INTEGER PRIMARY KEY) FOR ALL CUSTOMERS")
-        sql(server, "INSERT INTO totals SELECT count(*) FROM events")
+        status, body = answer(server, "INSERT INTO totals SELECT count(*) FROM events")
+        assert status == 409 and "FOR ALL CUSTOMERS ALLOW MIXING" in body["detail"], body
+        for name, clause in ("counted", ""), ("refreshed", " REFRESH EVERY 1h"):
+            sql(server, f"CREATE MATERIALIZED VIEW {name} FOR ALL CUSTOMERS ALLOW MIXING AS "
+                        f"SELECT count(*) AS n FROM events{clause}")
+            wait_for(lambda: answer(server, f"INSERT OR REPLACE INTO totals SELECT n FROM {name}")[0] == 200, name)
         sql(server, "ALTER STREAM kept SET PER CUSTOMER (org)")
         sql(server, "ALTER TABLE notes SET PER CUSTOMER (org)")
         for statement in COPIES:

@@ -322,6 +322,8 @@ def test_serving_equal_requests_share_a_run_and_others_do_not() -> None:
         assert tuple(rows(server, first, "dice", "a=x&b=y")[0]) not in results
 
 
+# limit: Definitions: running queries of all tokens
+# limit: Definitions: waiting queries of all tokens
 @pytest.mark.costly
 def test_serving_customers_cannot_keep_the_operators_out() -> None:
     with serving() as server:

@@ -180,6 +180,7 @@ def test_parameters_two_slow_customers_do_not_keep_a_third_waiting() -> None:
             connection.close()
 
 
+# limit: Definitions: buckets of gap filling
 def test_parameters_gap_filling_is_limited_and_secrets_are_compared_across_shards() -> None:
     with tempfile.TemporaryDirectory() as folder:
         def give_secret(node: Any) -> None:

@@ -148,6 +148,7 @@ def test_a_key_of_a_row_hides_what_no_column_shows():
         assert b"secret".hex() not in copy.heard[0]["key"]
 
 
+# limit: Following: tails of one customer
 def test_a_tail_ends_with_its_token_and_one_customer_has_a_share_of_the_tails():
     with Server(env=KEYS) as server:
         sql(server, EVENTS.format("INTEGER"))

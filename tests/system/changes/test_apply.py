@@ -9,6 +9,7 @@ import pytest
 
 from support.applying import applies, apply, definitions, edited, in_lower_case, matches_its_definitions, refuses
 from support.databases import LogicalPostgres
+from support.evolving import send
 from support.harness import ROOT, Server, free_ports, wait_for
 from support.sharded import Sharded
 from support.targets import settings
@@ -167,7 +168,7 @@ def test_apply_keeps_the_history_of_a_view_if_the_file_says_so():
                   "CREATE MATERIALIZED VIEW hours AS"
                   " SELECT window_start, count(*) AS n FROM TUMBLE(hits, 1h) GROUP BY 1")
         applies(server, script)
-        server.post("hits", '{"ts":"2026-01-01T00:00:00Z","ms":3}')
+        send(server, "hits", {"ts": "2026-01-01T00:00:00Z", "ms": 3})
         wait_for(lambda: server.sql("SELECT count(*) FROM hits") == [[0]], "the event to expire")
         script = edited(script, "RETAIN 1s", "RETAIN 1d")
         applies(server, script)

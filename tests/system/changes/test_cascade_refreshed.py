@@ -82,12 +82,16 @@ def test_cascade_takes_nothing_from_other_customers_while_the_leader_dies():
             wait_until_done(node)
             # The leader dies in a run that two DELETEs wait for, and nobody sends them again.
             node.sql(ENDLESS)
-            for member in 1, 2:
-                notes = {row[0]: row[3] for row in node.sql(f"DELETE FROM members WHERE id = {member} CASCADE",
-                                                            timeout_ms=3000)}
+            deleting, listed = [], "SELECT count(DISTINCT id) FROM sys.deletions WHERE NOT done"
+            for member in 1, 2:  # Each answers only at its time limit, which must also cover its search.
+                erase = f"DELETE FROM members WHERE id = {member} CASCADE"
+                deleting.append(pool.submit(node.sql, erase, timeout_ms=10_000))
+                wait_for(lambda: node.sql(listed) == [[len(deleting)]] or deleting[-1].done(), "the DELETE waits")
+            for answer in deleting:
+                notes = {row[0]: row[3] for row in answer.result()}
                 assert notes["paying"].startswith("not done yet"), notes
-            assert node.sql("SELECT DISTINCT to_do FROM sys.deletions WHERE NOT done") == \
-                [["wait for the run of a refreshed view"]]
+            becomes(lambda: node.sql("SELECT DISTINCT to_do FROM sys.deletions WHERE NOT done"),
+                    [["wait for the run of a refreshed view"]], "what each node reports")
             assert "a DELETE waits" in answer_of(node, "CREATE MATERIALIZED VIEW v AS SELECT g FROM listed")["detail"]
             node.sql("UPDATE work SET steps = '0'")
             cluster.leader().kill()
@@ -183,7 +187,7 @@ def test_flow_says_that_it_has_joined_a_table_between_truncate_and_load():
         assert unhealthy(server) == {}
         run(server, empty, "INSERT INTO plays VALUES (1)", load)
         assert unhealthy(server) == {"billed": "incomplete", "counted": "incomplete"}
-        run(server, "ALTER STREAM billed ACCEPT PARTIAL JOINS",
+        run(server, "ALTER STREAM billed ACCEPT PARTIAL JOINS", "ALTER STREAM billed RESEND UNMATCHED EVENTS",
             "ALTER MATERIALIZED VIEW counted REBUILD WITH CURRENT TABLES")
         becomes(lambda: (unhealthy(server), server.sql("SELECT n FROM counted ALLOW STALE")), ({}, [[3]]), "the cure")
 

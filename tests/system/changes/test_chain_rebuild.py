@@ -80,6 +80,22 @@ def test_a_sink_gets_each_event_once_and_a_view_s_sink_its_new_rows() -> None:
         becomes(lambda: postgres.rows("SELECT n FROM seen ORDER BY 1"), ["10", "20", "30", "40"], "the rows")
 
 
+@pytest.mark.costly
+def test_a_rebuild_waits_until_a_sink_has_the_events_that_were_joined_late() -> None:
+    with PostgresTarget() as postgres, Server(env=settings(None, out=postgres.url)) as server:
+        run(server, SOURCE, "CREATE TABLE known (n INTEGER PRIMARY KEY)", "INSERT INTO known VALUES (3)",
+            "CREATE STREAM d AS SELECT s.n FROM s JOIN known k ON k.n = s.n WAIT 1h",
+            "CREATE SINK events FROM d INTO out('copies')", "INSERT INTO s VALUES (1), (2), (3)")
+        becomes(lambda: postgres.rows("SELECT n FROM copies"), ["3"], "the event with a partner")
+        run(server, "PAUSE SINK events", "INSERT INTO known VALUES (1)")
+        rebuild = "ALTER STREAM d REBUILD WITH CURRENT TABLES CONSUMERS FROM NOW"
+        assert "Pause the senders, because a join keeps events" in refusal(server, rebuild)
+        run(server, "RESUME SINK events")
+        wait_for(lambda: server.sql("SELECT lag FROM sys.sinks") == [[0]], "the sink is idle")
+        run(server, rebuild, "INSERT INTO known VALUES (2)")
+        becomes(lambda: postgres.rows("SELECT n FROM copies ORDER BY 1"), ["1", "2", "3"], "each event once")
+
+
 def test_the_clauses_of_another_select_work_on_the_postgresql_port() -> None:
     with Server(extra=FLAG) as server, open(server.log.name) as log, connect(port_in(log.read())) as session:
         run(server, "CREATE STREAM s (n INTEGER, rebuild BOOLEAN)", COPY.format(1), "INSERT INTO s VALUES (1, true)")
@@ -165,7 +181,7 @@ def test_the_sink_of_a_view_with_keep_passes_on_deletions_and_loses_their_dead_l
         wait_for(lambda: server.sql(letters) == [[2]], "the target refuses two rows")
         becomes(lambda: postgres.rows("SELECT n FROM h ORDER BY 1"), ["1", "2"], "the other rows")
         wait_for(lambda: server.sql("SELECT count(*) FROM h") == [[3]], "KEEP removes November")
-        assert "KEEP has removed" in str(server.sql("DELETE FROM u WHERE id IN ('a', 'b') REBUILD"))
+        server.sql("DELETE FROM u WHERE id IN ('a', 'b') REBUILD")
         becomes(lambda: postgres.rows("SELECT n FROM h"), ["1"], "the deletion")
         assert server.sql(letters) == [[1]]
         wait_for(lambda: not files_with(server, "erased-q7"), "the value is erased")

@@ -264,7 +264,7 @@ def test_evolving_a_table_changes_under_its_readers():
         assert "its columns were changed" in doctor(server)
         server.sql("DELETE FROM t WHERE id = -1")
         for change, why in (("DROP id", "PRIMARY KEY"), ("ALTER id TYPE TEXT", "PRIMARY KEY"),
-                            ("DROP caption", "joined reads the column caption"), ("ADD label TEXT", "FROM"),
+                            ("DROP caption", "joined reads the column caption"),
                             ("ALTER d TYPE INTEGER", "can only become"), ("DROP _deleted", "_deleted"),
                             ("ALTER c SET FROM '$.e'", "add a column"), ("RENAME TO u", "cannot be renamed")):
             assert why in refusal(server, "ALTER TABLE t " + change), change

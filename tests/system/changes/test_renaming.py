@@ -276,6 +276,25 @@ def test_renaming_a_field_beyond_the_limit_of_paths_is_incomplete():
         assert "$.f1 to $.f2, which affects column f9" in warning and "at most 8 paths" in warning, warning
 
 
+def test_renaming_a_column_with_all_its_paths_is_refused():
+    with Server() as server:
+        for name, create in (("s", "STREAM s (k INTEGER, f1 TEXT)"), ("t", "TABLE t (k INTEGER PRIMARY KEY, f1 TEXT)"),
+                             ("m", "STREAM m (k INTEGER, f1 TEXT) MASK ('$.f1' AS HASH)")):
+            alter = f"ALTER {create.split()[0]} {name}"
+            server.sql("CREATE " + create)
+            send(server, name, {"k": 1, "f1": "x"})
+            for n in range(1, 8):
+                server.sql(f"{alter} RENAME COLUMN f{n} TO f{n + 1}")
+            said = refusal(server, f"{alter} RENAME COLUMN f8 TO f9")
+            assert "column f8 has 8 paths" in said and "read coalesce(f8, f9)" in said, said
+            for statement in said[said.index(alter):].split("; "):
+                server.sql(statement)
+            send(server, name, {"k": 2, "f8": "x"}, {"k": 3, "f9": "x"})
+            value = "mask_hash('x')" if name == "m" else "'x'"
+            assert server.sql(f"SELECT count(*) FROM {name} WHERE coalesce(f8, f9) = {value}") == [[3]], name
+            server.sql(f"{alter} RENAME COLUMN f8 TO f1")  # it has that path
+
+
 def test_renaming_a_masked_column_warns_of_clear_values():
     with Server() as server:
         server.sql("CREATE STREAM s (id INTEGER, email TEXT) PARTITIONS 1 MASK ('$.email' AS HASH)")

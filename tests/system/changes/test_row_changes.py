@@ -208,10 +208,7 @@ def test_row_changes_strict_sessions_get_the_meaning_of_postgres() -> None:
         strict.execute("INSERT INTO t (id, n) VALUES (1, 1), (2, 2)")
         assert failure(strict, "INSERT INTO t (id, n) VALUES (2, 4)").startswith("23505")
         assert strict.execute("DELETE FROM t WHERE id = 1").rowcount == 1
-        assert "erases no history" in told[-1] and "CASCADE" in told[-1]
-        assert server.sql("SELECT * FROM sys.deletions") == []
-        strict.execute("DELETE FROM t WHERE id = 1 CASCADE")
-        assert server.sql("SELECT relation FROM sys.deletions") == [["t"]]
+        assert told == [] and server.sql("SELECT relation FROM sys.deletions") == [["t"]]
         server.kill()
         server.start()
         server.post("t", '{"id": 5, "n": 32768}')

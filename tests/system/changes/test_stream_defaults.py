@@ -7,7 +7,7 @@ import pytest
 from support.applying import applies, apply, definitions, matches_its_definitions
 from support.commands import append, following
 from support.evolving import doctor
-from support.harness import Server, noise, preloaded, wait_for
+from support.harness import Server, noise, preloaded
 from support.hooks import KEYS, OPS, otlp_logs, public_key
 from support.kafka_port import KafkaServer, Wire
 from support.released import CLOCK_SOURCE, LAST_RELEASE, unpack
@@ -103,7 +103,7 @@ def test_defaults_a_file_of_the_last_release_changes_nothing(tmp_path):
         for script in printed, written:
             code, changes, steps = apply(server, script)
             assert (code, changes) == (0, []) and len(steps) >= len(before), changes
-        plain = [text for text in written.split(";\n") if re.match(r"\s*CREATE STREAM \w+ \(", text)
+        plain = [text for text in written.split(";\n") if re.search(r"^CREATE STREAM \w+ \(", text, re.M)
                  and "SELECT" not in text]
         assert len(plain) > 3
         for text in plain:
@@ -147,7 +147,7 @@ def test_defaults_max_removes_the_oldest_dead_letters_and_no_event_for_them():
         assert server.post("s", '{"n": 1}')[0] == 200
         for seed in range(20):
             assert server.post("s", json.dumps({"text": noise(100_000, seed)}))[1]["rejected"] == 1
-        wait_for(lambda: server.sql("SELECT count(*) FROM s_dead_letters")[0][0] <= 10, "the cut")
+        becomes(lambda: server.sql("SELECT count(*) <= 10, max(id) FROM s_dead_letters"), [[1, 19]], "the cut")
         assert server.sql("SELECT count(*) > 5, max(id) FROM s_dead_letters") == [[1, 19]]
         assert server.sql("SELECT n FROM s") == [[1]]
         doctor(server)

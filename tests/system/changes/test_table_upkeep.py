@@ -64,8 +64,8 @@ def in_view_db(server):
 
 
 def purge(server):
-    """Any DELETE begins the cleanup that otherwise waits for a quiet time."""
-    server.sql("DELETE FROM t WHERE id = -1")
+    """A DELETE that does not go by whole keys begins the cleanup that otherwise waits for a quiet time."""
+    server.sql("DELETE FROM t WHERE id = -1 AND true")
     wait_until_done(server)
 
 
@@ -74,12 +74,12 @@ def test_table_upkeep_small_statements_write_little():
         load(server, 30_000, 700)
         server.sql("CREATE TABLE tiny (k TEXT PRIMARY KEY)")
         server.sql("INSERT INTO tiny VALUES ('first-secret'), ('second-secret'), ('c'), ('d')")
-        server.sql("DELETE FROM tiny WHERE k = 'first-secret'")
+        server.sql("DELETE FROM tiny WHERE k = 'first-secret' AND true")
         state = server.data + "/d/shards/0/state/data.mdb"
         with open(state) as old_state:
             before = written_bytes(server)
             server.sql("ALTER TABLE t ADD COLUMN n INTEGER DEFAULT 7")
-            server.sql("DELETE FROM tiny WHERE k = 'second-secret'")
+            server.sql("DELETE FROM tiny WHERE k = 'second-secret' AND true")
             assert written_bytes(server) - before < file_bytes(server) / 2
             assert os.fstat(old_state.fileno()).st_ino == os.stat(state).st_ino
         assert files_with(server, "-secret") == []
@@ -201,16 +201,16 @@ def test_table_upkeep_copies_the_state_only_if_it_may_have_the_values():
             server.sql(statement)
         server.post("counted", '{"other": "dead-secret"}')
         restart()
-        assert not copies_state("DELETE FROM t WHERE k = 1")
+        assert not copies_state("DELETE FROM t WHERE k = 1 AND true")
         assert not copies_state("DELETE FROM s WHERE k = 's-secret' CASCADE")
         assert not copies_state("DELETE FROM counted_dead_letters WHERE raw LIKE '%secret%'")
-        assert not copies_state("DROP STREAM s CASCADE", "DELETE FROM t WHERE k = 2")
+        assert not copies_state("DROP STREAM s CASCADE", "DELETE FROM t WHERE k = 2 AND true")
         assert copies_state("DELETE FROM counted WHERE k = 'v-secret' CASCADE")
         assert files_with(server, "-secret") == []
         server.sql("DROP VIEW plain")
         restart()
-        assert copies_state("DELETE FROM t WHERE k = 3")
-        assert not copies_state("DELETE FROM t WHERE k = 4")
+        assert copies_state("DELETE FROM t WHERE k = 3 AND true")
+        assert not copies_state("DELETE FROM t WHERE k = 4 AND true")
 
 
 def test_table_upkeep_erases_the_logged_keys_on_every_node():

@@ -226,11 +226,9 @@ def test_update_has_a_limit():
 
 
 def check_transactions(server, session):
-    notices = notices_of(session)
     session.execute("BEGIN; INSERT INTO stock SELECT * FROM unnest('{4}'::int[], '{pot}'::text[], '{40}'::int[])")
     assert session.execute("UPDATE stock SET n = n + 1 WHERE id IN (1, 4)").rowcount == 2
     assert session.execute("DELETE FROM stock WHERE n = 20 RETURNING name").fetchall() == [("mug",)]
-    assert "erases no history" in notices[-1]
     session.execute("SAVEPOINT p; UPDATE stock SET n = 0; ROLLBACK TO p")
     assert sorted(session.execute("UPDATE stock SET n = n * 2 WHERE id <> 3 RETURNING n")) == [(22,), (82,)]
     assert server.sql("SELECT sum(n) FROM stock") == [[60]]
@@ -273,6 +271,7 @@ def test_update_reaches_another_shard():
             assert session.execute("UPDATE stock SET n = 5 WHERE id = 1 RETURNING title").fetchall() == [("Mug",)]
             assert session.execute("UPDATE stock SET n = n + 1").rowcount == 3
         assert node.sql("UPDATE stock SET n = n + 1 WHERE id = ? RETURNING n", params=[1]) == [[7]]
+        assert node.sql('SELECT count(*) FROM "stock (changes)" WHERE n = 20') == [[0]]
 
 
 def test_update_respects_keys():

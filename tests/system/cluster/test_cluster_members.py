@@ -202,8 +202,9 @@ def test_cluster_a_damaged_node_gets_a_copy():
         cluster.start()
 
         with load.undisturbed(others):
-            # Nothing reads an old part of a segment until a view is built from it.
+            # Nothing reads an old part of a segment until a view is built from it, and only without column files.
             damaged.stop()
+            shutil.rmtree(os.path.join(damaged.dir, "shards", "0", "columns"), ignore_errors=True)
             segment = max(glob.glob(damaged.dir + "/shards/0/streams/**/*.log", recursive=True), key=os.path.getsize)
             with open(segment, "r+b") as file:
                 file.seek(os.path.getsize(segment) // 2)

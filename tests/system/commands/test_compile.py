@@ -86,7 +86,7 @@ def test_compile_beside_tests_leaves_them_memory():
 
 
 def test_compile_counts_the_system_tests_that_the_cores_and_the_memory_carry():
-    for cores, free_mb, want in (2, 20000, 8), (16, 4000, 10), (2, 1700, 4), (2, 100, 1):
+    for cores, free_mb, want in (2, 20000, 6), (16, 4000, 10), (2, 1700, 4), (2, 100, 1):
         with Checkout() as tree:
             tree.machine(cores, free_mb)
             assert tree.run("packaging/compile.sh", "--test-jobs") == (0, f"{want}\n")

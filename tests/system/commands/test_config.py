@@ -210,6 +210,7 @@ def test_auth_failures_are_counted_and_logged_without_what_was_presented():
             text = server.request("GET", "/metrics", headers=bearer("reader"))[2].decode()
             for reason, count in (("wrong_key", 200), ("missing", 1), ("role", 1), ("malformed", 0)):
                 assert f'weir_auth_failures_total{{reason="{reason}"}} {count}\n' in text, (reason, text)
+            wait_for(lambda: " auth_failed " in open(server.log.name).read(), "a line about it")
             log = open(server.log.name).read()
             lines = [line for line in log.splitlines() if " auth_failed " in line]
             assert 1 <= len(lines) <= seconds + 2 and "reason=wrong_key" in lines[0] and "peer=127.0.0.1:" in lines[0], lines
@@ -233,6 +234,7 @@ def test_auth_what_a_role_may_not_is_logged_with_its_peer():
             with Server(extra=["--config", auth_config(folder)]) as server:
                 path, body = ("/v1/sql", statement) if statement else ("/v1/streams/x/events", "{}")
                 assert server.request("POST", path, body, bearer(role))[0] == 403
+                wait_for(lambda: " auth_failed " in open(server.log.name).read(), "a line about it")
                 line = next(line for line in open(server.log.name) if " auth_failed " in line)
                 assert f"reason=role key={role} " in line and " peer=127.0.0.1:" in line, line
     finally:

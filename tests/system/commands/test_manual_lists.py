@@ -1,7 +1,9 @@
 """The manual's generated lists agree with the program."""
+import re
+import tomllib
 from pathlib import Path
 
-from support.harness import Server
+from support.harness import ROOT, Server
 from support.manual import MANUAL
 from support.manual_limits import with_numbers
 from support.manual_lists import outdated_pages, with_rows
@@ -13,6 +15,12 @@ def test_manual_lists_are_up_to_date():
     assert not outdated, f"run tests/system/write_lists.py to write {outdated} again"
     tables = Path(MANUAL, "system-tables.md").read_text().splitlines()
     assert not [line for line in tables if line.endswith("| |")], "say what one row of each system table is for"
+
+
+def test_manual_lists_each_excuse_of_the_last_release_names_a_line_of_the_checklist() -> None:
+    lines = re.findall(r"^- \*\*(.+?)\.\*\*", Path(MANUAL, "changes.md").read_text(), re.M)
+    excuses = tomllib.loads(Path(ROOT, "tests", "last-release.toml").read_text())["may_fail"]
+    assert not excuses.keys() - set(lines), "changes.md has no line with this bold beginning"
 
 
 def test_manual_lists_keep_what_was_written_by_hand():

@@ -197,6 +197,9 @@ def test_control_c_drops_a_line_and_ends_a_query_but_not_the_session():
             terminal.expect("... ")
             terminal.type("and half a li\x03")
             terminal.ask("WITH RECURSIVE c(x) AS (SELECT 1 UNION ALL SELECT x + 1 FROM c) SELECT max(x) FROM c;\r")
+            # Until the shell has taken the line, Ctrl-C drops it. The queries for completion have started a worker.
+            terminal.expect("FROM c;")
+            terminal.expect("\r\n")
             wait_for(lambda: b"sql-worker" in subprocess.run(["ps", "-o", "args=", "--ppid", str(server.pid())], capture_output=True).stdout, "the worker")
             terminal.type("\x03")
             terminal.expect("cancelled")

@@ -75,7 +75,7 @@ def test_changing_rows_replace_only_their_files():
 def test_changing_rows_follow_columns_and_keep_refused_rows():
     with Folder() as files, Server(env=settings(None, out=files.url)) as server:
         folder = files.path + "/t"
-        server.sql("CREATE TABLE t (id INTEGER PRIMARY KEY, n INTEGER, old TEXT, amount DECIMAL)")
+        server.sql("CREATE TABLE t (id INTEGER PRIMARY KEY, n INTEGER, old TEXT, amount DECIMAL(*, 9))")
         server.sql("CREATE SINK lake FROM t INTO out('t') FORMAT ICEBERG EVERY 10ms")
         has_rows(server, "lake", 0)
         server.sql("INSERT INTO t VALUES (1, 10, 'a', 1.5), (2, 20, 'b', NULL)")
@@ -168,12 +168,13 @@ def test_changing_rows_need_a_table_of_their_own():
         has_rows(server, "lake", 1)
 
 
-def test_changing_rows_a_sink_warns_of_a_decimal_that_its_files_round():
+def test_changing_rows_a_sink_refuses_a_decimal_that_its_files_would_round():
     with Folder() as files, Server(env=settings(None, out=files.url)) as server:
         server.sql("CREATE TABLE t (id INTEGER PRIMARY KEY, rate DECIMAL, price DECIMAL(10, 2))")
-        answer = json.loads(server.sql_answer("CREATE SINK lake FROM t INTO out('t') FORMAT ICEBERG")[2])
-        [warning] = answer["warnings"]
-        assert "column rate" in warning and "9 places" in warning, warning
+        advice = refusal(server, "CREATE SINK lake FROM t INTO out('t') FORMAT ICEBERG").split("view of ")[1]
+        assert advice == "SELECT id, CAST(rate AS DECIMAL(38, 9)) AS rate, price FROM t"
+        server.sql("CREATE MATERIALIZED VIEW v AS " + advice)
+        server.sql("CREATE SINK lake FROM v INTO out('t') FORMAT ICEBERG")
 
 
 def test_changing_rows_a_tombstone_deletes_its_row_in_postgres():

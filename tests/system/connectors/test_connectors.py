@@ -176,7 +176,7 @@ def test_connectors_files_get_final_windows_and_a_sink_notices_what_it_missed():
         becomes(lambda: state_of(server, "lake", "state, written"), ["running", 307], "after RESUME")
 
 
-def test_connectors_a_file_sink_notices_what_keep_took_and_keeps_its_types() -> None:
+def test_connectors_a_file_sink_gets_what_keep_took_and_keeps_its_types() -> None:
     with Folder() as files, Server(env=settings(None, out=files.url)) as server:
         server.sql("CREATE STREAM s (x JSON, ts TIMESTAMP, EVENT TIME ts) PARTITIONS 1")
         server.sql("CREATE MATERIALIZED VIEW v AS SELECT window_start, last(x ->> '$') AS n FROM TUMBLE(s, 1d) "
@@ -200,8 +200,10 @@ def test_connectors_a_file_sink_notices_what_keep_took_and_keeps_its_types() -> 
         send((8, 2), (10, "ten"))
         keep_leaves(8)
         server.sql("RESUME SINK out")
-        assert stops(server, "out").startswith("KEEP has removed windows")  # although it has written nothing yet
+        server.sql("CREATE SINK all_days FROM v INTO out('all') FORMAT ICEBERG EVERY 10ms")
+        becomes(lambda: state_of(server, "all_days", "state, written"), ["running", 3], "the windows that were held")
         server.sql("DROP SINK out")
+        server.sql("DROP SINK all_days")
         server.sql("CREATE SINK out FROM v INTO out('lake') FORMAT ICEBERG EVERY 10ms")
         becomes(lambda: state_of(server, "out", "state, written"), ["running", 1], "what the view still has")
 

@@ -153,8 +153,9 @@ def test_http_sinks_have_limits_where_those_apply():
         script = f"{STREAM}; CREATE MATERIALIZED VIEW v AS SELECT n, count(*) AS c FROM s GROUP BY n; {HOOK}"
         for clauses in " CONCURRENCY 8 RATE 5 PER 1s ATTEMPTS 8", "", " TIMEOUT 1s":
             assert applies(server, script + clauses) and sink(server, "statement") == [HOOK + clauses]
-        server.sql("CREATE SINK rows FROM v INTO scorer TIMEOUT 1s")
         send(server, [1])
+        has(server, "SELECT n FROM v", [1])  # during the first pass, it could be written twice
+        server.sql("CREATE SINK rows FROM v INTO scorer TIMEOUT 1s")
         has(server, "SELECT count(*) FROM sys.sinks WHERE error LIKE '%within 1 s%'", [2])
         gate.set()
         has(server, "SELECT written FROM sys.sinks", [1, 1])

@@ -215,6 +215,7 @@ def test_expiry_deletes_nothing_that_the_catalog_keeps_or_gc_forbids_and_outlast
         lake.age(61)
         lake.catalog.ignores_expiry = False
         becomes(lambda: lake.commit() or ignored & set(lake.notes()), set(), "the note is done")  # type: ignore
+        becomes(lambda: len(lake.catalog.table["snapshots"]), 501, "the expiry, which leaves the next note")
         lake.age(61, **{"gc.enabled": "false"})
         lake.commit(2)
         assert lake.stored() == lake.files_of(*lake.lists)

@@ -11,17 +11,25 @@ from support.targets import STREAM, Folder, PostgresTarget, Redis, becomes, even
 pytestmark = pytest.mark.hurried
 
 
-def fill(server: Server, numbers: range) -> None:
+def send(server: Server, numbers: range) -> None:
     server.post("s", events(numbers))
     server.sql("INSERT INTO t VALUES " + ", ".join(f"({n}, 1)" for n in numbers))
+
+
+def fill(server: Server, numbers: range) -> None:
+    send(server, numbers)
     has_written(server, "a", numbers.stop)
     has_written(server, "b", numbers.stop)
 
 
-def create_sinks(server: Server) -> None:
-    for statement in [STREAM, "CREATE TABLE t (g INTEGER PRIMARY KEY, events INTEGER)",
-                      "CREATE SINK a FROM s INTO out('events')", "CREATE SINK b FROM t INTO out('counts')"]:
-        server.sql(statement)
+def create_sinks(server: Server, count: int) -> None:
+    """The rows come first, because a row that is added during a sink's first pass can be written twice."""
+    server.sql(STREAM)
+    server.sql("CREATE TABLE t (g INTEGER PRIMARY KEY, events INTEGER)")
+    send(server, range(count))
+    for sink, rest in ("a", "s INTO out('events')"), ("b", "t INTO out('counts')"):
+        server.sql(f"CREATE SINK {sink} FROM {rest}")
+        has_written(server, sink, count)
 
 
 def has_all(target: PostgresTarget | Redis, count: int) -> None:
@@ -33,8 +41,7 @@ def test_idle_sinks_fill_a_postgresql_that_was_put_back() -> None:
     with PostgresTarget() as postgres, Server(env=settings(None, out=postgres.url)) as server:
         tables = "events", "counts", "weir_sinks"
         postgres.rows("DROP TABLE events")
-        create_sinks(server)
-        fill(server, range(3))
+        create_sinks(server, 3)
         postgres.rows("".join(f"CREATE TABLE saved_{name} AS TABLE {name};" for name in tables))
         fill(server, range(3, 6))
         postgres.rows("".join(f"DELETE FROM {name}; INSERT INTO {name} TABLE saved_{name};" for name in tables))
@@ -52,8 +59,7 @@ def test_idle_sinks_fill_a_postgresql_that_was_put_back() -> None:
 
 def test_idle_sinks_fill_a_redis_that_has_started_empty() -> None:
     with Redis("--appendonly", "no", "--save", "") as redis, Server(env=settings(None, out=redis.url)) as server:
-        create_sinks(server)
-        fill(server, range(3))
+        create_sinks(server, 3)
         redis.stop()
         redis.start()
         has_all(redis, 3)
@@ -80,8 +86,7 @@ def test_an_idle_sink_leaves_a_restore_alone_that_has_dropped_its_tables() -> No
             return log.read().count('relation "weir_sinks" does not exist')
 
     with PostgresTarget() as postgres, Server(env=settings(None, out=postgres.url)) as server:
-        create_sinks(server)
-        fill(server, range(3))
+        create_sinks(server, 3)
         postgres.rows("DROP TABLE events, counts, weir_sinks")
         becomes(lambda: looks() >= 4, True, "the sinks look again")
         assert postgres.rows("SELECT tablename FROM pg_tables WHERE schemaname = 'public'") == []

@@ -120,6 +120,7 @@ def test_lossless_sink_outlasts_an_outage_and_its_leader():
                             "-f", "%K:%k%S:%s %h;") == want
 
 
+# limit: Connectors: expired events that a lossless sink holds
 def test_lossless_sink_at_its_limit_stops_only_its_own_stream():
     with Folder() as lake, Server(env=settings(None, lake=lake.url) | {"WEIR_ALERTS_EVERY": "100ms"}) as server:
         server.sql("CREATE STREAM s (n INTEGER) PARTITIONS 1 MAX 1KB")

@@ -418,3 +418,19 @@ def test_a_source_makes_no_unmasked_mirror_beside_a_masked_table() -> None:
         database.rows("INSERT INTO items VALUES (2)")
         count_becomes(server, "shop_items", 2)
         assert not files_having(b"SECRET", server.data)
+
+
+def test_a_source_that_is_created_again_skips_a_backup_of_a_masked_table() -> None:
+    with LogicalPostgres() as database, Server(env=settings(None, db=database.url)) as server:
+        database.rows("CREATE TABLE users (id int PRIMARY KEY, email text); INSERT INTO users VALUES (1, 'SECRET')")
+        server.sql("CREATE TABLE users (id INTEGER PRIMARY KEY, email TEXT) MASK ('$.email' AS HASH)")
+        server.sql("CREATE SOURCE shop FROM db('public.*')")
+        count_becomes(server, "users", 1)
+        server.sql("DROP SOURCE shop")
+        database.rows("CREATE TABLE backup (LIKE users INCLUDING ALL); INSERT INTO backup TABLE users")
+        server.sql("CREATE SOURCE shop FROM db('public.*') OVERWRITE")
+        database.rows("INSERT INTO users VALUES (2, 'SECRET')")
+        count_becomes(server, "users", 2)
+        becomes(lambda: server.sql("SELECT state, error LIKE '%masked values of users%' FROM sys.source_tables "
+                                   "WHERE target = 'public.backup'"), [["skipped", True]], "the backup")
+        assert not files_having(b"SECRET", server.data)

@@ -183,10 +183,11 @@ def test_the_sink_of_a_view_shows_no_lag_of_zero_while_its_target_is_down():
         state = "SELECT state, lag FROM sys.sinks WHERE name = '%s'"
         server.sql("CREATE STREAM s (n INTEGER)")
         server.sql("CREATE MATERIALIZED VIEW v AS SELECT n, count(*) AS events FROM s GROUP BY n")
+        server.sql("INSERT INTO s (n) VALUES (1)")  # during the first pass, it could be written twice
         server.sql("CREATE SINK early FROM v INTO db('early')")
-        for n in 1, 2:  # the second row is written after the first pass
-            server.sql(f"INSERT INTO s (n) VALUES ({n})")
-            shows(server, "SELECT written, lag FROM sys.sinks", [[n, 0]])
+        shows(server, "SELECT written, lag FROM sys.sinks", [[1, 0]])
+        server.sql("INSERT INTO s (n) VALUES (2)")  # it is written after the first pass
+        shows(server, "SELECT written, lag FROM sys.sinks", [[2, 0]])
         database.crash()
         server.sql("INSERT INTO s (n) VALUES (3)")
         shows(server, state % "early", [["retrying", 1]])

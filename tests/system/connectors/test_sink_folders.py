@@ -50,6 +50,7 @@ def test_folders_follow_the_hour_and_the_columns_in_their_order() -> None:
         sink_says(server, "error", "no longer has the column shop of the sink's PARTITION BY", "k2")
 
 
+# limit: Connectors: a column's value in the name
 def test_folders_of_any_value_stay_inside_the_target() -> None:
     escaped = {"../../x": "..%2F..%2Fx", "..": "..", "a=b c%41": "a%3Db%20c%2541", "Brăila": "Brăila", "": NULL,
                "\0\n\\*": "%00%0A%5C%2A", "null": "%6Eull", NULL: "%5F" + NULL[1:], "x" * 160: "x" * 160}
@@ -67,6 +68,7 @@ def test_folders_of_any_value_stay_inside_the_target() -> None:
         assert verify(server, "whole").get("missing", 0) == 0
 
 
+# limit: Connectors: folders that a sink
 @pytest.mark.costly
 def test_folders_that_are_open_have_a_limit() -> None:
     with Folder() as files, Server(env=settings(None, out=files.url)) as server:

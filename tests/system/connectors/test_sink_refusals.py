@@ -134,7 +134,7 @@ def test_sink_refusals_values_fit_the_table_and_policies_apply():
     with PostgresTarget() as postgres, \
             Server(env=settings(None, pg=postgres.database.url_of("app"))) as server:
         postgres.rows("""CREATE USER app; GRANT CREATE ON SCHEMA public TO app; CREATE DOMAIN count AS int;
-            CREATE TABLE plain (n count, tags text[], status text NOT NULL DEFAULT 'new', user_id text);
+            CREATE TABLE plain (n count, tags text[], status text NOT NULL DEFAULT 'new');
             CREATE TABLE own (LIKE plain INCLUDING ALL); ALTER TABLE own ENABLE ROW LEVEL SECURITY;
             CREATE POLICY small ON own USING (n < 10); GRANT ALL ON plain, own TO app""")
         server.sql("CREATE STREAM s (n REAL, tags JSON, status TEXT, userId TEXT) PARTITIONS 1")
@@ -150,6 +150,7 @@ def test_sink_refusals_values_fit_the_table_and_policies_apply():
         assert "63 bytes" in server.sql_answer(f"CREATE SINK long FROM s INTO pg('{'x' * 64}')")[2].decode()
 
 
+# limit: Connectors: a row for Kafka
 def test_sink_refusals_of_kafka_repeat_no_record_and_the_target_limits_the_size():
     with KafkaServer() as other, KafkaServer(env=settings(None, kafka="kafka://" + other.kafka)) as server:
         other.sql("CREATE STREAM strict (n INTEGER NOT NULL CHECK (n % 10 <> 5)) PARTITIONS 4 ON ERROR REJECT")

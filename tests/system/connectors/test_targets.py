@@ -129,6 +129,7 @@ def test_postgres_follows_restores_of_an_older_and_a_newer_backup():
         follows_restores_of_an_older_and_a_newer_backup(postgres, back_up)
 
 
+# limit: Connectors: rows that all sinks of a node hold
 def test_file_sinks_share_one_memory_budget():
     """A quarter of the memory is 16 MiB. Each sink alone could hold its 9 MB until EVERY is over."""
     noise = random.Random(1)

@@ -83,7 +83,7 @@ def test_agents_bad_requests_get_plain_errors_within_bounded_memory():
     for path in WRITE, PUSH:
         cases += [(path, b"\xff\xff\xff\xff\x0f", {}, 400, "snappy"), (path, snappy(b"\x0a\x05"), {}, 400, "is not a"),
                   (path, snappy(bytes(33 << 20)), {}, 413, "32 MiB"),
-                  (path, None, {"Content-Length": str(1 << 30)}, 413, "too large")]
+                  (path, None, {"Content-Length": str(1 << 30)}, 413, "larger than 67108864 bytes")]
     with Server() as server:
         for path, body, headers, status, text in cases:
             got, fields, answer = server.request("POST", path, body, {**SNAPPY, **headers})

@@ -195,6 +195,7 @@ def test_contract_retain_and_within_count_append_time():
         server.start()
         kept()
         assert server.sql(held.format("brief")) == [[0, 0, 0]] and server.sql(held.format("long")) == [[40, 2, late]]
+        server.sql("ALTER STREAM brief SET RETAIN 1h")  # The next events must stay until the last view has read them.
         again = [{"id": str(i), "n": 1, "ts": "2001-01-01T10:00:00Z"} for i in range(20)]
         for stream, accepted in (("brief", 20), ("long", 0)):
             answer = server.post(stream, ndjson(again))[1]

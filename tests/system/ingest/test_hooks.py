@@ -253,7 +253,8 @@ def test_hooks_read_a_form_payload_and_each_spelling_of_a_header():
         rows(
             server,
             "CREATE STREAM messages (sent INTEGER FROM '$._request.webhook_timestamp', "
-            "id TEXT FROM '$._request.Svix-Id') MASK ('$._request.svix_id' AS HASH)",
+            "id TEXT FROM '$._request.Svix-Id', hashed TEXT FROM '$._request.svix_id') "
+            "MASK ('$._request.svix_id' AS HASH)",
         )
         svix = {name.replace("webhook", "svix"): value for name, value in signed("standard", b"{}").items()}
         assert deliver(server, "std", b"{}", svix | {"webhook-timestamp": "1"}) == 200
@@ -308,6 +309,8 @@ def test_hooks_two_secrets_are_valid_while_one_is_replaced_and_mistakes_name_no_
             assert done.returncode != 0 and says in done.stderr and secret not in done.stderr, done.stderr
 
 
+# limit: Sending: bodies that are still arriving
+# limit: Sending: such bodies from one address
 def test_hooks_unfinished_bodies_of_strangers_do_not_stop_other_senders():
     env = hooks_env(gh=hook_table("github")) | {"WEIR_HTTP_PROXIES": "127.0.0.1", "WEIR_INSECURE": "true"}
     with Server(env=env) as server, contextlib.ExitStack() as stack:

@@ -96,6 +96,7 @@ def test_hostile_connections_leave_the_log_its_files_where_few_may_be_open():
         assert server.sql("SELECT sum(events) FROM sys.streams WHERE name LIKE 's%'") == [[40]]
 
 
+# limit: Sending: connections
 def test_hostile_leaked_connections_are_logged_and_make_room_for_health_checks() -> None:
     raise_open_files(1024)
     with Server(open_files=400, env={"WEIR_POSTGRES_LISTEN": "127.0.0.1:0", "WEIR_CA": "ca.pem"}) as server:

@@ -1,15 +1,14 @@
 """A user's own files on the first day: proposed columns, Parquet and workbooks, envelopes, stack traces, positions."""
 
-import io
 import json
 import os
 import shutil
 import tempfile
-import zipfile
 
 from support import harness
 from support.commands import append, following
 from support.connectors import put_file
+from support.file_formats import workbook
 from support.harness import Server, children_of
 from support.targets import Folder, becomes, settings
 
@@ -25,42 +24,6 @@ def proposal(server, text, query="", stream="orders"):
     status, _, body = server.request("POST", f"/v1/streams/{stream}/proposal?{query}", text.encode())
     assert status == 200, body
     return json.loads(body)
-
-
-def workbook(cells, strings=(), prolog="", calculation="", merges=""):
-    """The second sheet has `cells`, and the first is empty. Style 1 is a date."""
-
-    def relations(*pairs):
-        return (
-            "<Relationships>"
-            + "".join(f'<Relationship Id="r{i}" Type="x/{kind}" Target="{to}"/>' for i, (kind, to) in enumerate(pairs))
-            + "</Relationships>"
-        )
-
-    out = io.BytesIO()
-    with zipfile.ZipFile(out, "w", zipfile.ZIP_DEFLATED) as archive:
-        archive.writestr("_rels/.rels", relations(("officeDocument", "xl/workbook.xml")))
-        archive.writestr(
-            "xl/_rels/workbook.xml.rels",
-            relations(
-                ("worksheet", "a.xml"),
-                ("worksheet", "/xl/b.xml"),
-                ("styles", "styles.xml"),
-                ("sharedStrings", "strings.xml"),
-            ),
-        )
-        archive.writestr(
-            "xl/workbook.xml",
-            '<workbook xmlns:r="r"><sheets><sheet name="Cover" r:id="r0"/>'
-            f'<sheet name="Sales" r:id="r1"/></sheets>{calculation}</workbook>',
-        )
-        archive.writestr(
-            "xl/styles.xml", '<styleSheet><cellXfs><xf numFmtId="0"/><xf numFmtId="14"/></cellXfs></styleSheet>'
-        )
-        archive.writestr("xl/strings.xml", "<sst>" + "".join(f"<si>{text}</si>" for text in strings) + "</sst>")
-        archive.writestr("xl/a.xml", "<worksheet><sheetData/></worksheet>")
-        archive.writestr("xl/b.xml", f"{prolog}<worksheet><sheetData>{cells}</sheetData>{merges}</worksheet>")
-    return out.getvalue()
 
 
 SALES = workbook(

@@ -504,14 +504,16 @@ def test_a_start_without_any_room_waits_for_it_or_says_how_much():
         server.kill()
         os.unlink(reserve)
         ballast = fill(point)
-        os.truncate(ballast, os.path.getsize(ballast) - (4 << 20))      # enough to open the doors, not to write rows
+        os.truncate(ballast, os.path.getsize(ballast) - (4 << 20))      # enough for the rows, not for a checkpoint
         server.start()
-        for method, path, body in (("GET", "/readyz", None), ("POST", "/v1/streams/t/events", '{"event_id":"c"}'), ("POST", "/v1/sql", "SELECT 1")):
+        for method, path, body in (("GET", "/readyz", None), ("POST", "/v1/streams/t/events", '{"event_id":"c"}')):
             def waits():
                 status, headers, answer = server.request(method, path, body)
                 return status == 503 and json.loads(answer)["code"] == "disk_full" and "retry-after" in headers
 
             wait_for(waits, f"503 disk_full from {path}")
+        wait_for(lambda: server.sql_answer("SELECT 1")[0] == 200, "reads after the replay")
+        assert sorted(server.sql("SELECT event_id FROM t")) == [["a"], ["b"]]
         os.unlink(ballast)
         wait_for(lambda: server.request("GET", "/readyz")[0] == 200, "room again")
         assert sorted(server.sql("SELECT event_id FROM t")) == [["a"], ["b"]]

@@ -1,6 +1,7 @@
 """MASK: whichever way an event comes, no file gets the values."""
 import contextlib
 import json
+from pathlib import Path
 from typing import Any
 
 import pytest
@@ -93,6 +94,43 @@ def test_mask_covers_kafka_tcp_opentelemetry_and_sources() -> None:
         assert server.sql("SELECT count(*), sum(length(raw)) FROM s_dead_letters") == [[3, 0]]
         assert kcat(server.kafka, "-C", "-t", "s", "-e", "-q", "-X", "check.crcs=true",
                     "-X", "fetch.wait.max.ms=10").count(b"****1234") == 3
+        server.stop()
+        assert not files_having(b"SECRET", server.data)
+
+
+def test_mask_reaches_flat_names_and_json_in_strings() -> None:
+    def encoded(value: Any, times: int) -> Any:
+        return encoded(json.dumps(value), times - 1) if times else value
+
+    with Server() as server:
+        server.sql("CREATE STREAM s (n INTEGER) MASK ('$.user.card.pin' AS LAST 1)")
+        clear, masked = {"card": {"pin": "SECRET"}, "a": "é"}, {"card": {"pin": "****T"}, "a": "é"}
+        kept = {"user.card": "[INFO] {", "user.card.pins": 1, "user_card.pin": 2, "user": '{ "pin": 3 }'}
+        cases = [({"User.Card.pin": "SECRET"}, {"User.Card.pin": "****T"}),
+                 ({"user": [{"card.pin": "SECRET"}]}, {"user": [{"card.pin": "****T"}]}),
+                 ({"user.card": '[{"pin": "SECRET"}]'}, {"user.card": '[{"pin": "****T"}]'}),
+                 *(({"user": encoded(clear, times)}, {"user": encoded(masked, times)}) for times in (1, 3)),
+                 (kept, kept)]
+        server.post("s", "\n".join(json.dumps(sent) for sent, _ in cases))
+        assert [json.loads(text) for text, in server.sql("SELECT _value FROM s")] == [want for _, want in cases]
+        assert server.post("s", json.dumps({"user": encoded(clear, 4)}))[1]["accepted"] == 1
+        server.stop()
+        assert not files_having(b"SECRET", server.data)
+
+
+def test_mask_hashes_a_key_or_header_that_repeats_a_value(tmp_path: Path) -> None:
+    with KafkaServer() as server:
+        server.sql("CREATE STREAM s" + COLUMNS + MASK)
+        server.sql("CREATE TABLE t (who TEXT FROM KEY PRIMARY KEY)" + MASK)
+        for name, key in ("plain", "SECRET@example.com"), ("json", '{"k":"SECRET@example.com"}'), ("other", "user-17"):
+            (tmp_path / name).write_text(event(name))
+            kcat(server.kafka, "-P", "-t", "s", "-k", key, "-H", "who=SECRET@example.com", "-H", "null", "-H", "n=1",
+                 str(tmp_path / name))
+        hashed = server.sql("SELECT email FROM s")[0][0]
+        assert server.sql("SELECT _key, _headers FROM s") == [
+            [key, [["who", hashed], ["null", None], ["n", "1"]]] for key in (hashed, f'{{"k":"{hashed}"}}', "user-17")]
+        assert produce(server.kafka, "t", batch([(b"SECRET@example.com", event("a").encode())]))[0] == 87
+        assert produce(server.kafka, "t", batch([(b"user-17", event("a").encode())]))[0] == 0
         server.stop()
         assert not files_having(b"SECRET", server.data)
 
@@ -246,6 +284,20 @@ def test_mask_and_customers_are_not_skipped_by_if_not_exists() -> None:
             server.sql(create + clause)
         server.post("s", event("a"))
         assert not files_having(b"SECRET", server.data)
+
+
+def test_mask_with_a_misspelt_path_is_refused() -> None:
+    create = "CREATE STREAM s (id INTEGER, email TEXT, phone2 TEXT, tokens INTEGER)"
+    with Server() as server:
+        assert "'$.email' would be stored in clear" in refusal(server, create + " MASK ('$.emial' AS HASH)", 400)
+        server.sql(create + " MASK ('$.ip' AS HASH, '$.phone' AS NULL, '$.email' AS HASH, '$.emails' AS HASH)")
+        add = "ALTER STREAM s ADD MASK ('$.token' AS NULL)"
+        assert "first add the column token TEXT" in refusal(server, add, 400)
+        server.sql("ALTER STREAM s ADD COLUMN token TEXT")
+        server.sql(add)
+        nested = "CREATE STREAM t (email TEXT FROM '$.contact.email') MASK ('$.{}' AS HASH)"
+        for path in "contact.emial", "contacts.email":
+            assert "'$.contact.email' would be stored in clear" in refusal(server, nested.format(path), 400)
 
 
 def test_mask_that_names_a_column_must_reach_it() -> None:

@@ -10,7 +10,7 @@ import threading
 
 import pytest
 
-from support.harness import Server, forget_peak_memory, peak_memory, resident_bytes, wait_for
+from support.harness import Server, forget_peak_memory, peak_memory, resident_bytes, wait_for, wait_live
 
 pytestmark = pytest.mark.alone
 
@@ -57,6 +57,7 @@ def check_stays_within(bodies, headers, events):
         assert len(taken) + len(refused) == len(bodies) and taken, answers
         assert all(code == "overloaded" and says_when for _, code, _, says_when in refused), answers
         assert all(accepted == events for _, _, accepted, _ in taken), answers
+        wait_for(lambda: server.sql("SELECT count(*) FROM t")[0][0] >= events * len(taken), "the accepted events")
         # What was refused was not stored.
         assert server.sql("SELECT count(*) FROM t") == [[events * len(taken)]]
         assert server.post("t", '{"event_id":"last"}')[0] == 200
@@ -234,6 +235,7 @@ def test_memory_a_view_of_many_wide_groups_is_made_and_dropped_within_the_limit(
         assert server.sql("SELECT count(*), min(least) = min(other) FROM v") == [[count, 1]]
         server.sql("DROP MATERIALIZED VIEW v")
         checkpoints = server.metric("weir_checkpoints_total")
+        assert server.post("t", "{}")[0] == 200  # The DROP's checkpoint may be over, and an idle server makes no other.
         wait_for(lambda: server.metric("weir_checkpoints_total") > checkpoints, "what it kept is gone")
         peak = peak_memory(server.pid())
         assert peak < LIMIT, f"{peak >> 20} MiB"
@@ -278,6 +280,7 @@ def test_memory_old_events_share_a_new_default_and_wide_groups_come_in_steps():
         assert server.post("t", '{"a":1}\n' * events)[1]["accepted"] == events
         server.sql(f"ALTER STREAM t ADD COLUMN note TEXT DEFAULT '{'n' * 3000}'")
         server.sql("CREATE MATERIALIZED VIEW v AS SELECT window_start, count(note) AS n FROM TUMBLE(t, 1h) GROUP BY window_start")
+        wait_live(server, "v")
         wait_for(lambda: server.sql("SELECT sum(n) FROM v") == [[events]], "the view is built")
         # An average has a number for each partition.
         reals = [f"r{i}" for i in range(20)]
@@ -305,6 +308,7 @@ def test_memory_a_view_over_large_events_keeps_none_of_them_for_each_partition()
         assert peak < before + (96 << 20), f"{before >> 20} MiB, then {peak >> 20}"
 
 
+# limit: Definitions: SQL of all streams
 @pytest.mark.costly
 def test_memory_definitions_have_a_bound_together():
     columns = ", ".join("c%03d_%s TEXT" % (i, "x" * 230) for i in range(195))

@@ -3,6 +3,8 @@ import json
 from concurrent.futures import ThreadPoolExecutor
 
 from support.harness import Server
+from support.kafka import batch, produce
+from support.kafka_port import KafkaServer
 from support.keys import Client, keys_variable
 from support.three_nodes import Cluster
 
@@ -124,3 +126,13 @@ def test_resend_and_erase_on_three_nodes_reach_only_the_streams_of_a_limited_key
             assert shop.sql("SELECT n FROM shop_log ORDER BY n") == [[0], [2]]
             assert shop.sql("SELECT id FROM shop_log_dead_letters ORDER BY id") == [[0], [2]]
             assert node.sql("SELECT count(*), (SELECT count(*) FROM secret_dead_letters) FROM secret") == [[1, 4]]
+
+
+def test_resend_keeps_the_key_and_the_headers_of_a_record():
+    with KafkaServer() as server:
+        server.sql("CREATE STREAM shop_log (who TEXT FROM KEY NOT NULL, status INTEGER NOT NULL)")
+        assert produce(server.kafka, "shop_log", batch([(b"ann", b'{"status":"OK"}'), (b"bob", b"{")]))[0] == 0
+        assert resend(server, "--set", "status=200", "--dry-run")[1] == {"stored": 1, "invalid": 1}
+        assert resend(server, "--set", "status=200")[1] == {"stored": 1, "invalid": 1}
+        assert resend(server, "--set", "status=200")[1] == {"invalid": 1}
+        assert server.sql("SELECT who, status, _headers FROM shop_log") == [["ann", 200, [["h", "7"]]]]

@@ -11,7 +11,7 @@ import threading
 
 from support.apply_gate import ApplyGate
 from support.harness import (Server, becomes_true, children_of, counters, example_lines, is_running, problem, send_all,
-                             truth, view_table, wait_for)
+                             truth, view_table, wait_for, wait_live)
 from support.statements import DEAF
 
 
@@ -190,6 +190,8 @@ def test_rule_create_over_two_groups_cascade_and_replace():
         for name in ("v", "w"):
             server.sql("CREATE " + view.format(name, "count(*)", "gone"))
         server.sql("CREATE " + view.format("x", "count(*)", "kept"))
+        for name in ("v", "w", "x"):
+            wait_live(server, name)
         assert server.sql("SELECT n FROM x") == [[2]]
         status, _, answer = server.sql_answer("DROP STREAM gone")
         assert status == 409 and b"views v, w depend on gone" in answer and b"CASCADE" in answer

@@ -2,7 +2,7 @@
 import json
 
 from support.commands import declare
-from support.harness import Server, wait_for
+from support.harness import Server, wait_for, wait_live
 
 # A line as each program writes it, its time in UTC, and its level.
 LAYOUTS = {
@@ -50,6 +50,8 @@ def test_text_logs_give_a_line_without_a_usable_time_that_of_its_neighbour():
         server.sql("CREATE MATERIALIZED VIEW hours AS SELECT window_start, count(*) FROM TUMBLE(app, 1h) GROUP BY 1")
         server.sql("CREATE MATERIALIZED VIEW closed AS SELECT window_start, count(*) FROM TUMBLE(app, 1h) GROUP BY 1 "
                    "EMIT FINAL")
+        for view in "hours", "closed":
+            wait_live(server, view)
         lines = ["banner", "2026-03-05 09:30:00 INFO c", "2026-13-45 08:15:00 INFO d", "2026-03-05 10:30:00 INFO e",
                  "2999-01-01 00:00:00 INFO f"]
         status, answer = server.post("app", "".join(json.dumps({"message": line}) + "\n" for line in lines))
@@ -91,6 +93,7 @@ def test_text_logs_match_works_with_alter_delete_and_derived_streams():
         assert server.sql("SELECT who, ms FROM app ORDER BY ms NULLS LAST") == [
             ["Ann\\", 12], ["Bob", 30], [None, None]]
         server.sql("CREATE STREAM slow AS SELECT * FROM app WHERE ms > 20")
+        wait_live(server, "slow")
         server.sql("INSERT INTO app (message) VALUES ('by \"Cy\" took=99')")
         wait_for(lambda: server.sql("SELECT who FROM slow ORDER BY 1") == [["Bob"], ["Cy"]], "the derived stream")
         server.sql("DELETE FROM app WHERE who = 'Bob' CASCADE")

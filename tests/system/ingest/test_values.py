@@ -85,6 +85,7 @@ def test_values_json_is_found_compared_and_kept_to_the_last_digit():
         server.post("u", "\n".join(json.dumps(e) for e in events))  # Python writes gr\u00f6\u00dfe
         view = "CREATE MATERIALIZED VIEW v AS SELECT window_start, payload ->> '$.größe' AS size, count(DISTINCT payload ->> 'id') AS ids FROM TUMBLE(u, 1d)"
         server.sql(view + " WHERE payload ->> '$.status' >= 100 GROUP BY window_start, payload ->> '$.größe'")
+        wait_live(server, "v")
         assert server.sql("SELECT payload ->> '$.größe' FROM u ORDER BY 1") == [[5], [6]]
         assert server.sql("SELECT size, ids FROM v ORDER BY 1") == [[5, 1], [6, 1]]
         assert server.sql("SELECT payload ->> '$.status' FROM u WHERE payload ->> '$.status' >= 500") == [[503]]

@@ -5,7 +5,7 @@ import subprocess
 import tempfile
 
 from support import harness
-from support.harness import Server, wait_for
+from support.harness import Server, wait_for, wait_live
 from support.kafka_port import KafkaServer, Wire
 from support.registry import framed, register, send
 
@@ -38,6 +38,7 @@ def test_ways_in_letter_case_and_default_content_types():
         assert server.request("GET", "/v1/streams/ORDERS")[0] == 200
         server.sql("ALTER STREAM orders ADD COLUMN m INTEGER")
         server.sql("CREATE MATERIALIZED VIEW v AS SELECT n, count(*) AS c FROM orders GROUP BY n")
+        wait_live(server, "v")
         assert server.sql("SELECT sum(c) FROM v") == [[4]]
         server.sql("DROP STREAM oRders CASCADE")
         assert server.sql("SHOW STREAMS") == []

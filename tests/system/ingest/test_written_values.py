@@ -11,6 +11,12 @@ def declare(server, stream, text, *options):
     return (told.stdout + told.stderr).decode()
 
 
+def refused(server, statement):
+    told = server.cli("sql", statement)
+    assert told.returncode == 1, told
+    return told.stderr.decode()
+
+
 def said(server, statement):
     told = server.cli("sql", statement)
     assert told.returncode == 0, told.stderr
@@ -30,10 +36,10 @@ def test_written_values_warnings_name_the_way_to_a_number():
         notes = declare(server, "jobs", "fee,worked\n$40,08:30:00\nopen,31:00:00\n")
         advice = "extract(epoch FROM x::interval)"
         assert "31:00:00" in notes and advice in notes, notes
-        assert advice in said(server, "SELECT sum(worked) FROM jobs")
+        assert advice in refused(server, "SELECT sum(worked) FROM jobs")
         assert server.sql("SELECT sum(extract(epoch FROM worked::interval)) / 3600 FROM jobs") == [[39.5]]
         assert advice in said(server, "ALTER STREAM jobs ALTER COLUMN worked TYPE INTERVAL ACCEPT LOSS")
-        assert "TYPE REAL FORMAT 'money'" in said(server, "SELECT sum(fee) FROM jobs")
+        assert "TYPE REAL FORMAT 'money'" in refused(server, "SELECT sum(fee) FROM jobs")
         change = "TYPE DECIMAL(9, 2)"
         assert f"{change} FORMAT 'money'" in said(server, f"ALTER STREAM jobs ALTER COLUMN fee {change} ACCEPT LOSS")
         assert "FORMAT" not in said(server, f"ALTER STREAM jobs ALTER COLUMN fee {change} FORMAT 'money'")

@@ -187,7 +187,8 @@ def test_kafka_a_group_learns_of_the_stored_records_that_it_has_skipped(reset: s
                         on_eof()
                 return end - 1 in offsets
             wait_for(poll, "the last record")
-            consumer.close()
+            consumer.close()  # LeaveGroup is answered before the empty group is stored
+            wait_for(lambda: server.sql("SELECT state FROM sys.groups") == [["Empty"]], "an empty group")
             return offsets
         send_numbers(server, range(1000))
         assert Wire(server.kafka).commit(name, "s", 10) == 0

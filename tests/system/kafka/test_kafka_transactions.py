@@ -258,6 +258,7 @@ def test_kafka_transactions_keep_records_and_offsets_through_a_kill_and_a_backup
         assert done.returncode == 0, done
 
 
+# limit: Kafka: records of one open transaction
 def test_kafka_transactions_have_limits_and_follow_the_groups_of_a_key() -> None:
     with tempfile.TemporaryDirectory() as folder:
         with open(folder + "/weir.toml", "w") as file:
@@ -276,6 +277,7 @@ def test_kafka_transactions_have_limits_and_follow_the_groups_of_a_key() -> None
             assert producer.end(False) == 0 and wire.offset_at("t", -1) == (0, 0)
 
 
+# limit: Kafka: records of all open transactions
 def test_kafka_transactions_share_one_limit_of_staged_bytes() -> None:
     with KafkaServer(env={"WEIR_KAFKA_STAGED_BYTES": "1MiB"}) as server, contextlib.closing(Wire(server.kafka)) as wire:
         server.sql("CREATE STREAM t " + TOPIC.format(1))

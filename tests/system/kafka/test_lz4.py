@@ -22,6 +22,7 @@ from support.three_nodes import Cluster
 CREATE = "CREATE STREAM t " + TOPIC.format(1)
 LIBRDKAFKA, JAVA = "librdkafka", "apache-kafka-java"
 CODEC = "ALTER STREAM t SET ('compression.type' = {})"
+ONLY_FULL_BATCHES = "linger.ms=60000"  # a batch leaves when it has batch.num.messages, however slowly kcat reads
 
 
 def event(n: int) -> bytes:
@@ -131,7 +132,7 @@ def test_lz4_segments_count_plain_bytes_for_max_and_are_compressed_again() -> No
         server.sql(CREATE + " RETAIN 7d MAX 8MiB")  # segments of 1 MiB
         lines = b"\n".join(map(event, range(10_000)))
         subprocess.run(["kcat", "-b", server.kafka, "-P", "-t", "t", "-X", "batch.num.messages=500", "-X",
-                        "linger.ms=1000", "-X", "enable.idempotence=true"], input=lines, check=True, timeout=PATIENCE)
+                        ONLY_FULL_BATCHES, "-X", "enable.idempotence=true"], input=lines, check=True, timeout=PATIENCE)
         assert server.sql("SELECT count(*) FROM t") == [[10_000]]
         assert server.sql("SELECT bytes FROM sys.streams")[0][0] > len(lines)
         assert server.stop() == 0  # only what a checkpoint lists is compressed
@@ -183,7 +184,8 @@ def test_lz4_padding_stays_on_disk_and_makes_room_to_give_up_damage() -> None:
         server.sql(CREATE)
         # These shrink to less than their empty records need, because their times are equal too.
         for _ in range(3):
-            subprocess.run(["kcat", "-b", server.kafka, "-P", "-t", "t", "-X", "linger.ms=200"], check=True,
+            subprocess.run(["kcat", "-b", server.kafka, "-P", "-t", "t", "-X", "batch.num.messages=1000", "-X",
+                            ONLY_FULL_BATCHES], check=True,
                            input=b"\n".join([b'{"n":1,"text":"the same words"}'] * 1000), timeout=PATIENCE)
         assert stored_codecs(server) == [MARK | LZ4] * 3
         assert len(fetched_by(server.kafka, LIBRDKAFKA)) < len(stored(server.data + "/d"))

@@ -224,6 +224,7 @@ def test_schema_changes_undecoded_records_are_counted_and_decoded_again():
         has(server, "total", 6125)
 
 
+# limit: Schemas: a stream's ids in
 def test_schema_changes_a_view_stays_incomplete_when_undecoded_records_are_gone():
     with KafkaServer() as server:
         server.sql("CREATE STREAM t (k TEXT FROM KEY, n INTEGER) PARTITIONS 1 ON ERROR KEEP")

@@ -137,6 +137,11 @@ class Relation:
             else [[row["id"], row["k"], row["n"]] for row in self.rows]
 
 
+def is_erased(flow: Relation) -> bool:
+    """Whether CASCADE takes a person's events out of it."""
+    return flow.is_stream() or flow.has_who() or flow.kind is TABLE
+
+
 class History:
     """`node` gives a server that answers. `during` runs a deletion, and may disturb it."""
 
@@ -221,18 +226,20 @@ class History:
         self.check()
         return str(json.loads(answer)["detail"])
 
-    def take_out(self, gone: list[Row], is_reached: Callable[[Relation], bool]) -> None:
-        lost = {"s": {row["origin"] for row in gone}}
+    def take_out(self, gone: list[Row], is_reached: Callable[[Relation], bool], first: str = "s") -> None:
+        lost: dict[str, set[int]] = {}
         for one in self.relations:
-            origins = lost[one.source.name if one.source else "s"]
-            if one.source and not is_reached(one):
+            origins = lost[one.source.name] if one.source else set()
+            if one.name == first:
+                origins = {row["origin"] for row in gone}
+            elif not is_reached(one):
                 one.may_be_refused |= bool(origins) and not one.is_stream()
                 origins = set()
             lost[one.name] = origins & {row["origin"] for row in one.rows}
             one.rows = [row for row in one.rows if row["origin"] not in origins]
 
     def rebuild(self) -> None:
-        statement, gone = self.pick()
+        statement, gone = next((one for one in (self.pick() for _ in range(9)) if one[1]), self.pick())
         statement += " REBUILD"
         spared = []
         if said := self.refusal(statement):
@@ -261,7 +268,7 @@ class History:
         self.people.append(f"person-{len(self.times)}-{len(self.erased)}-q7")
         gone = [row for row in self.root.rows if row["who"] == who]
         self.delete(f"DELETE FROM s WHERE who = '{who}' CASCADE")
-        self.take_out(gone, lambda flow: flow.is_stream() or flow.has_who() or flow.kind is TABLE)
+        self.take_out(gone, is_erased)
         for one in self.relations:
             if one.has_who():
                 one.rows = [row for row in one.rows if row["who"] != who]
@@ -269,6 +276,26 @@ class History:
                 one.may_be_refused = True
         self.kept_ids += [row["id"] for row in gone]
         self.erased.append(who)
+
+    def erase_in_flow(self) -> None:
+        """Nothing computes a flow again from which alone a person was deleted, until the stream has lost them too."""
+        who = self.people[0]
+        flows = [one for one in self.relations[1:] if one.has_who() and one.source and not self.is_waited_for(one, who)
+                 and any(row["who"] == who and row in one.rows for row in one.source.rows)]
+        for flow in self.rng.sample(flows, min(len(flows), 1)):
+            self.delete(f"DELETE FROM {flow.name} WHERE who = '{who}' CASCADE")
+            self.take_out([row for row in flow.rows if row["who"] == who], is_erased, flow.name)
+            for one in self.relations:
+                one.may_be_refused |= (one is flow or one.source is flow) and not one.is_stream()
+            rebuild = f"ALTER {'STREAM' if flow.is_stream() else 'MATERIALIZED VIEW'} {flow.name} REBUILD FROM RETAINED"
+            status, _, answer = self.node().sql_answer(rebuild + self.consumers * flow.is_stream())
+            assert (status, b"would come back" in answer) == (409, True), (rebuild, answer)
+            self.tally["erased in a flow"] += 1
+        self.erase()
+
+    def is_waited_for(self, _flow: Relation, _who: str) -> bool:
+        """Whether the flow keeps events of the person without a partner."""
+        return False
 
     def rebuild_chain(self, first: Relation | None = None) -> None:
         """Computes a derived stream or table again, often with another SELECT. Each refusal must change nothing."""
@@ -305,6 +332,7 @@ class History:
             one.may_be_refused |= one.source is self.root and not one.is_stream()
 
     def check(self) -> None:
+        wait_for(lambda: "x-behind" not in self.node().sql_answer("SELECT 1")[1], "the node has caught up")
         for one in self.relations:
             wanted = {f"SELECT {one.kind.columns} FROM {one.name}": one.expected()}
             if one.kind.result_over:

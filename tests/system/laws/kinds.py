@@ -24,7 +24,7 @@ def body_of(name, text):
 def parts_of(type, source):
     """The alternatives of a variant, the values of an enum, or the data members of a struct."""
     text = re.sub("//.*", "", source)
-    if variant := re.search(rf"using {type} = std::variant<(.*?)>;", text, re.S):
+    if variant := re.search(rf"using {type} =\s+std::variant<(.*?)>;", text, re.S):
         return set(re.findall(r"\w+", variant[1]))
     for name in type.split("::"):
         text = body_of(name, text)

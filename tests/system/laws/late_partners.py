@@ -36,6 +36,18 @@ class LatePartners(History):
                 one.rows += made[one.name]
                 self.tally["late partners"] += is_joiner and bool(made[one.name])
 
+    def is_waited_for(self, flow: Relation, who: str) -> bool:
+        """A DELETE from that flow alone must then be refused."""
+        joiner: Relation | None = flow
+        while joiner and joiner.source:
+            if joiner.name in self.joiners and any(row["who"] == who and row["k"] in self.absent
+                                                   for row in joiner.source.rows):
+                status, _, answer = self.node().sql_answer(f"DELETE FROM {flow.name} WHERE who = '{who}' CASCADE")
+                assert (status, b"without a partner" in answer) == (409, True), (flow.name, answer)
+                return True
+            joiner = joiner.source
+        return False
+
     def check(self) -> None:
         super().check()
         for one in self.relations:

@@ -8,6 +8,7 @@ from typing import Any
 import pytest
 
 from laws.corrections import BY_K, RESULTS, STREAMS, TABLE, History
+from laws.kept_rows import KeptRows
 from laws.late_partners import LatePartners
 from support.calendars import Calendar
 from support.deletions import check_doctor
@@ -34,10 +35,10 @@ def test_flows_equal_a_model_after_deletions_backfills_and_expiry(tmp_path: Path
         begin(history)
         for kind in RESULTS:
             history.add_flow(kind)
-        later: list[Callable[[], Any]] = [history.erase, history.keep_results, history.add_flow,
+        later: list[Callable[[], Any]] = [history.erase_in_flow, history.keep_results, history.add_flow,
                                           history.rebuild_chain, lambda: history.expire(calendar)]
         history.rng.shuffle(later)
-        for step in history.send, history.rebuild_chain, history.rebuild, *later, history.rebuild_chain:
+        for step in history.send, history.rebuild_chain, *[history.rebuild] * 2, *later, history.rebuild_chain:
             for each in step, history.send, history.rebuild:
                 each()
                 history.check()
@@ -111,7 +112,7 @@ def test_flows_equal_a_model_with_late_partners_through_kills_of_the_leader() ->
             history.add_joiner(clause)
         for kind in TABLE, *history.rng.sample(RESULTS, 3):
             history.add_flow(kind)
-        for deletion in history.rng.sample([history.rebuild, history.erase, history.keep_results], 3):
+        for deletion in history.rng.sample([history.rebuild, history.erase_in_flow, history.keep_results], 3):
             for step in history.send, deletion, history.add_partner:
                 step()
                 history.check()
@@ -123,3 +124,27 @@ def test_flows_equal_a_model_with_late_partners_through_kills_of_the_leader() ->
         for asked[0] in cluster.nodes:
             history.check()
         history.check_erased(cluster.nodes)
+
+
+@pytest.mark.costly
+def test_sinks_get_the_rows_that_keep_removes_and_their_corrections() -> None:
+    with PostgresTarget() as postgres, Cluster(env=settings(None, out=postgres.url)) as cluster:
+        cluster.start()
+        asked = [cluster.roles()[1]]
+        history = KeptRows(SEED, lambda: asked[0], postgres)
+
+        def kill_the_leader() -> None:
+            leader, asked[0], _ = cluster.roles()
+            leader.kill()
+            cluster.start()
+            asked[0] = cluster.leader()
+
+        history.backfill()
+        history.check()
+        steps: list[Callable[[], Any]] = [history.correct, lambda: history.correct(newest=True), history.reprice,
+                                          history.replace, kill_the_leader]
+        for step in history.rng.sample(steps, len(steps)):
+            history.pause(history.rng.choice("hr"))
+            for each in history.backfill, step, history.backfill, history.resume:
+                each()
+                history.check()

@@ -7,13 +7,21 @@ from typing import Any
 
 import pytest
 
-from support.customers import (IDS, access, answer, flows, queries, relations, result, rows_of, send, token_of,
-                               wait_until_live)
+from support.customers import IDS, access, answer, flows, queries, relations, result, rows_of, send, token_of
 from support.harness import Server, wait_for
 from support.serving import KEYS, bearer, mint, sql
 from support.sharded import Sharded
 
 SEED = int(os.environ.get("WEIR_CUSTOMERS_SEED", "1"))
+
+
+def wait_until_current(server: Any) -> None:
+    """Until all events are applied, and no flow or replacement is being built."""
+    def is_current() -> bool:
+        status, said = answer(server, "SELECT 1 FROM sys.views WHERE state <> 'live' OR replacement_progress >= 0")
+        assert status == 200, said
+        return not said["rows"] and not said.get("behind")
+    wait_for(is_current, "apply and the builds")
 
 
 class Twins:
@@ -36,7 +44,7 @@ class Twins:
         for server in self.alone, self.shared:
             for statement in statements:
                 sql(server, statement)
-            wait_until_live(server)
+            wait_until_current(server)
 
     def send(self, day: int, others: int) -> None:
         own = rows_of(self.seed, self.ids[0], 0, day, 40)
@@ -46,6 +54,8 @@ class Twins:
             send(self.alone, name, rows)
             mixed = [row for one in hostile for row in one[name]] + rows
             send(self.shared, name, sorted(mixed, key=lambda row: row.get("ts", 0)))
+        for server in self.alone, self.shared:
+            wait_until_current(server)
 
     def check(self) -> None:
         decided = access(self.alone)

@@ -10,7 +10,7 @@ AGREED, EXCUSED, BROKEN = "agreed", "excused", "broken"
 
 # The differences that the manual allows: its page and its words. A test checks that they are still there.
 AS_SENT = "sql.md", "each value stays as it was sent"
-TELLS_APART = "sql.md", "`SELECT DISTINCT`, `UNION` and an equality of two members do not"
+TELLS_APART = "sql.md", "for one value, and show the spelling that came first"
 STORED_TYPES = "sql.md", "a computed condition is 1 or 0, and computed JSON and dates are TEXT"
 ROUNDED_SUMS = "flows.md", "A sum of REALs is rounded in each group"
 JOINS_ON_ARRIVAL = "flows.md", "An event joins the table as it was when the event arrived"

@@ -57,9 +57,28 @@ def test_declared_types_leave_instants_and_stored_columns_as_they_are() -> None:
             session.execute("CREATE OR REPLACE " + create.format(name))
         session.execute("ALTER STREAM new ADD COLUMN m int, ADD COLUMN u timestamp(6)")
         session.execute("ALTER STREAM old ALTER COLUMN t TYPE timestamp(6)")
-        assert types_of(server, "new") == ["INTEGER BITS 32", "TIMESTAMP", "TIMESTAMP LOCAL", "TIMESTAMP", "TIMESTAMP",
-                                           "INTEGER BITS 32", "TIMESTAMP(6) LOCAL"]
+        assert types_of(server, "new") == ["INTEGER BITS 32", "TIMESTAMP(6)", "TIMESTAMP(6) LOCAL", "TIMESTAMP(6)",
+                                           "TIMESTAMP(6)", "INTEGER BITS 32", "TIMESTAMP(6) LOCAL"]
         assert types_of(server, "old") == ["INTEGER", "TIMESTAMP", "TIMESTAMP(6)", "TIMESTAMP", "TIMESTAMP"]
+
+
+def test_declared_times_keep_their_microseconds() -> None:
+    times = ["2026-03-01 10:00:00.000001", "2026-03-01 10:00:00.000002"]
+    with PostgresServer() as server, connect(server.postgres) as session:
+        session.execute("CREATE TABLE t (at timestamp with time zone PRIMARY KEY, t timestamp, ms timestamptz(3))")
+        session.cursor().executemany("INSERT INTO t (at, t) VALUES (%(t)s::timestamptz, %(t)s::timestamp) "
+                                     "ON CONFLICT DO NOTHING", [{"t": time} for time in times])
+        assert rows(session, "SELECT at::text, t::text FROM t ORDER BY at") == [(t + "+00", t) for t in times]
+        zoned, local = f"'{times[0]}'::timestamptz + interval '1h'", f"'{times[0]}'::timestamp + interval '2h'"
+        session.execute(f"INSERT INTO t (at, t) VALUES ({zoned}, {local}), ({local}, {zoned})")
+        assert rows(session, "SELECT to_char(at, 'HH.US'), to_char(t, 'HH.US') FROM t ORDER BY at OFFSET 2") == [
+            ("11.000001", "12.000001"), ("12.000001", "11.000001")]
+        server.sql("CREATE TABLE old (id INTEGER PRIMARY KEY, at TIMESTAMP)")
+        session.execute("CREATE TABLE IF NOT EXISTS old (id bigint PRIMARY KEY, at timestamptz)")
+        for table, column in ("t", "ms"), ("t", "at"), ("old", "at"):
+            before = types_of(server, table)
+            session.execute(f"ALTER TABLE {table} ALTER COLUMN {column} TYPE timestamptz")
+            assert types_of(server, table) == before
 
 
 def test_a_flow_of_the_port_makes_times_and_multiplies_exactly() -> None:

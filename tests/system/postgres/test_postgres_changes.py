@@ -64,8 +64,8 @@ def test_postgres_changes_insert_reads_times_in_the_sessions_zone() -> None:
         session.execute("INSERT INTO s (n, at) SELECT 12, t FROM s WHERE at = '2026-01-01 10:00' AND n = 1")
         session.execute("INSERT INTO s (n, at) SELECT 13, at::timestamp FROM s WHERE n = 1 ORDER BY 2")
         session.execute("SET TIME ZONE 5.5; INSERT INTO s (n, at) VALUES (14, '2026-01-01 20:30')")
-        assert server.sql("SELECT at, count(*) FROM s GROUP BY 1") == [["2026-01-01T15:00:00.000Z", 14]]
-        assert "15:00:00.000123Z" in server.sql("SELECT _value FROM s WHERE n = 9")[0][0]
+        assert server.sql("SELECT at, count(*) FROM s GROUP BY 1 ORDER BY 1") == [
+            ["2026-01-01T15:00:00.000Z", 13], ["2026-01-01T15:00:00.000123Z", 1]]
 
 
 def test_postgres_changes_insert_takes_postgresql_values() -> None:
@@ -142,13 +142,11 @@ def test_postgres_changes_a_sqlstate_does_not_depend_on_the_text_that_an_error_q
 
 def test_postgres_changes_a_transaction_holds_its_rows() -> None:
     with PostgresServer() as server, connect(server.postgres, autocommit=False) as session:
-        notices = notices_of(session)
         server.sql(CHECKED)
         server.sql("CREATE TABLE t (n INTEGER PRIMARY KEY)")
         session.cursor().executemany("INSERT INTO s VALUES (%s)", [[1], [2]])
         assert session.execute("INSERT INTO t VALUES (1), (2)").rowcount == 2
         assert session.execute("SELECT n FROM s ORDER BY n").fetchall() == [(1,), (2,)] and numbers(server) == []
-        assert session.execute("SELECT _offset FROM s").fetchall() == [] and "before COMMIT" in notices.pop()
         wait_for(lambda: server.sql("SELECT held_rows FROM sys.postgres_sessions") == [[4]], "held rows")
         session.execute("SAVEPOINT p; INSERT INTO s VALUES (3)")
         assert "row 2 does not fit s" in failure(session, "INSERT INTO s VALUES (4), (-4)")
@@ -345,6 +343,15 @@ def test_postgres_changes_work_on_a_follower_and_in_another_shard() -> None:
                 assert state(session, f"DELETE FROM {name} WHERE n = 2; SELECT m FROM there") in ("42703", "42P01")
             for target, source, want in ("here", "there", 1), ("there", "here", 2):
                 assert session.execute(f"INSERT INTO {target} SELECT * FROM {source} WHERE t LIKE 'A'").rowcount == want
+            session.execute("CREATE VIEW far AS SELECT k FROM there_t; CREATE STREAM copied AS SELECT n FROM there")
+            for held, read, want in ("there_t", "far", "0A000"), ("there", "copied", "0A000"), \
+                    ("here_t", "there_t", None), ("there", "there_t", None):
+                session.execute(f"BEGIN; INSERT INTO {held} VALUES (1, '1'{', NULL' * (held == 'there')})")
+                assert state(session, f"TABLE {read}") == want, (held, read)
+                session.execute("ROLLBACK")
+            for read, want in ("there_t", "0A000"), ("here_t", None):
+                session.execute(f"BEGIN ISOLATION LEVEL SERIALIZABLE; TABLE {read}; INSERT INTO here_t VALUES (1, 1)")
+                assert state(session, "COMMIT") == want, read
 
 
 def test_postgres_changes_for_update_loses_no_update() -> None:

@@ -142,8 +142,10 @@ def test_postgres_copy_and_delete_are_not_rolled_back_in_silence() -> None:
         assert copy(session, "COPY s FROM STDIN", "1\n2\n3\n") == 3
         session.execute("SAVEPOINT after; ROLLBACK TO after")
         assert notices == []
-        session.execute("ROLLBACK TO before; ROLLBACK; BEGIN; ROLLBACK")
-        assert notices == ["ROLLBACK cannot undo this, so it stays: COPY s (3 rows)"] * 2
+        for undo in "ROLLBACK TO before", "ROLLBACK":
+            assert failure(session, undo).startswith("0A000 ROLLBACK cannot undo this, so it stays: COPY s (3 rows)")
+        session.execute("BEGIN; ROLLBACK")
+        assert notices == []
         for change in "DELETE FROM s WHERE n = 1", "DROP STREAM s", "INSERT INTO s SELECT * FROM s":
             assert failure(session, f"{change}; SELECT 1; ROLLBACK").startswith("25001 the ROLLBACK in this query")
         assert numbers(server) == [1, 2, 3]
@@ -153,6 +155,15 @@ def test_postgres_copy_and_delete_are_not_rolled_back_in_silence() -> None:
         assert notices[-1] == "ROLLBACK cannot undo this, so it stays: DELETE (1 row)"
         session.execute("DELETE FROM s WHERE n = 2; COMMIT; ROLLBACK")
         assert numbers(server) == [3] and "cannot undo" not in notices[-1]
+
+
+def test_postgres_copy_takes_an_empty_text_only_for_text() -> None:
+    with PostgresServer() as server, connect(server.postgres) as session:
+        session.execute("CREATE STREAM s (n INTEGER, k TEXT)")
+        assert "cannot take an empty text" in str(copy(session, "COPY s FROM STDIN (FORMAT csv)", '1,a\n"",b\n'))
+        assert copy(session, "COPY s FROM STDIN (FORMAT csv)", ',""\n') == 1
+        assert copy(session, "COPY s FROM STDIN (NULL '')", "\t\n") == 1
+        assert server.sql("SELECT n, k FROM s ORDER BY k") == [[None, None], [None, ""]]
 
 
 def test_postgres_returning_gives_what_the_columns_read() -> None:

@@ -71,7 +71,7 @@ def test_postgres_habits_name_a_way_out() -> None:
                 ("CREATE OR REPLACE STREAM d AS SELECT a, b, c FROM s", "at the end of the SELECT"),
                 ("ALTER TABLE t ADD COLUMN at TEXT DEFAULT now()", "needs a TIMESTAMP"),
                 ("CREATE TABLE u (at TIMESTAMP DEFAULT now() PRIMARY KEY)", "Send the value"),
-                ("CREATE UNIQUE INDEX ON t (id)", "PRIMARY KEY"),
+                ("CREATE UNIQUE INDEX ON s (a)", "PRIMARY KEY"),
                 ("CREATE TABLE u (id BIGINT, UNIQUE (id))", "PRIMARY KEY"),
                 ("TRUNCATE s", "DELETE FROM s WHERE true"),
                 ("DROP TABLE s", "use DROP STREAM"),

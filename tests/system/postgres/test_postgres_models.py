@@ -1,7 +1,9 @@
 """What ORMs need of the PostgreSQL port: keys and views in the catalog, and their ways to write some types."""
 import uuid
 
-from support.postgres import PostgresServer, connect, rows, state
+import pytest
+
+from support.postgres import PostgresServer, connect, driver, rows, state
 from support.postgres_notices import notices_of
 
 
@@ -26,7 +28,8 @@ def test_postgres_models_find_primary_keys_and_definitions() -> None:
                 ("SELECT attname, place FROM (SELECT attname, attnum, (information_schema._pg_expandarray(indkey)).n "
                  "AS place, information_schema._pg_expandarray(indkey) AS keys FROM pg_index JOIN pg_attribute "
                  "ON attrelid = indrelid) k WHERE attnum = (k.keys).x ORDER BY place", [("a", 1), ("b", 2)]),
-                ("SELECT pg_get_indexdef(indexrelid) FROM pg_index", []),
+                ("SELECT pg_get_indexdef(indexrelid) FROM pg_index",
+                 [("CREATE UNIQUE INDEX t_pkey ON public.t USING btree (a, b)",)]),
                 ("SELECT unnest(ARRAY[7]), generate_subscripts(ARRAY['a', 'b'], 1)", [(7, 1), (None, 2)]),
                 ("SELECT pg_get_viewdef('p'), pg_get_viewdef('t'::regclass, true)", [("SELECT n FROM t", None)]),
                 ("SELECT viewname, definition ILIKE 'select%from s%group by%' FROM pg_views "
@@ -63,7 +66,8 @@ def test_postgres_models_read_their_own_writes_in_a_transaction() -> None:
         session.execute("SAVEPOINT p; DELETE FROM t WHERE a > 0")
         assert rows(session, "SELECT count(*) FROM t") == [(0,)]
         session.execute("ROLLBACK TO p")
-        assert "before COMMIT" in notices_of(session, "SELECT * FROM once")
+        assert state(session, "SELECT * FROM once") == "0A000"
+        session.execute("ROLLBACK TO p")
         assert notices_of(session, "SELECT * FROM t, s") == ""
         assert server.sql("SELECT a FROM t ORDER BY a") == [[1], [2], [3]]
         for ending in "COMMIT", "SELECT 1":
@@ -134,9 +138,15 @@ def test_postgres_models_are_told_how_bytes_and_times_are_read() -> None:
     with PostgresServer() as server, connect(server.postgres) as session:
         session.execute("CREATE TABLE t (id int PRIMARY KEY, b bytea, at timestamptz)")
         assert "timestamptz" not in notices_of(session, "ALTER TABLE t ADD COLUMN later timestamp(3) with time zone")
-        assert "keeps milliseconds" in notices_of(session, "CREATE STREAM spans (began timestamptz)")
-        assert "keeps milliseconds" not in notices_of(session, "ALTER STREAM spans ADD COLUMN ended timestamptz(6)")
-        assert "base64" in notices_of(session, "INSERT INTO t (id, b) VALUES (1, 'abcd')")
+        for computed in "INSERT INTO t (id, b) VALUES (1, lower('abcd'))", "UPDATE t SET b = id::text", \
+                "INSERT INTO t (id, b) SELECT 1, relname FROM pg_class":
+            assert state(session, computed) == "42804", computed
+        assert state(session, "INSERT INTO t (id, b) VALUES (1, 'abcd')") == "22P02"
+        session.execute("INSERT INTO t (id, b) VALUES (1, decode('abcd', 'base64'))")
+        assert state(session, "UPDATE t SET b = 'test'") == "22P02"
+        with pytest.raises(driver().Error, match="row 1 of COPY: .* base64"), \
+                session.cursor().copy("COPY t (id, b) FROM STDIN") as copy:
+            copy.write("5\ttest\n")
         assert notices_of(session, r"INSERT INTO t (id, b) VALUES (2, 'a b!'), (3, 'abcd'::bytea), (4, 'a\000')") == ""
         with session.cursor().copy("COPY t (id, b) FROM STDIN") as copy:
             copy.write("5\ta b!\n")

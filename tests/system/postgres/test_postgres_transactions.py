@@ -1,6 +1,9 @@
 """The changes of a transaction see its earlier rows, as those of PostgreSQL do."""
 import collections
 import random
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
 
 from support.databases import Postgres
 from support.postgres import PostgresServer, connect, driver, failure, rows, state
@@ -70,9 +73,91 @@ def test_postgres_transactions_refuse_a_change_that_misses_their_rows() -> None:
             session.execute("ROLLBACK")
             assert refusal == (None if is_seen else "0A000"), (held, read)
         session.execute("BEGIN; INSERT INTO a VALUES (1, 0)")
+        assert state(session, "SELECT id FROM b WHERE id IN (SELECT id FROM kept) FOR UPDATE") == "0A000"
+        session.execute("ROLLBACK")
+        session.execute("BEGIN; INSERT INTO a VALUES (1, 0)")
         assert rows(session, "SELECT id FROM b WHERE id IN (SELECT id FROM a) FOR UPDATE") == [(1,)]
         session.execute("DELETE FROM b WHERE id NOT IN (SELECT id FROM a); COMMIT")
         assert rows(session, "SELECT id FROM b") == [(1,)]
+
+
+def test_postgres_transactions_refuse_a_query_that_misses_their_rows() -> None:
+    with PostgresServer() as server, connect(server.postgres) as session:
+        for statement in (*TABLES, "CREATE MATERIALIZED VIEW kept AS SELECT id, max(n) AS n FROM a GROUP BY id",
+                          "CREATE STREAM once (id INTEGER, DEDUP KEY (id) WITHIN 1h)"):
+            session.execute(statement)
+        for held, read in ("notes", "id FROM of_notes"), ("notes", "_offset FROM notes"), ("once", "id FROM once"), \
+                ("a", "id FROM kept"):
+            session.execute(f"BEGIN; INSERT INTO {held} (id) VALUES (1)")
+            assert rows(session, "SELECT count(*) FROM b, pg_class") == [(0,)]
+            assert "COMMIT before this query" in failure(session, "SELECT " + read), read
+            session.execute("ROLLBACK")
+        session.execute("BEGIN; INSERT INTO a VALUES (1, 0); INSERT INTO once VALUES (1)")
+        assert rows(session, "SELECT id FROM of_a") == [(1,)]
+        session.execute("COMMIT")
+        assert rows(session, "SELECT id FROM once") == [(1,)]
+
+
+def test_postgres_transactions_above_read_committed_fail_if_what_they_read_changes() -> None:
+    levels = ("READ COMMITTED", "REPEATABLE READ", "SERIALIZABLE")
+    cases = (  # a statement, another client's change, and how many of the levels commit
+        ("SELECT * FROM a", "INSERT INTO notes VALUES (1, 1)", 3), ("SELECT * FROM of_a", "UPDATE a SET n = n + 1", 1),
+        ("SELECT * FROM kept", "UPDATE a SET n = n + 1", 1), ("SELECT * FROM a", "DELETE FROM a WHERE id = 1", 1),
+        ("COPY a TO STDOUT", "TRUNCATE a", 1), ("UPDATE b SET n = (SELECT max(n) FROM a)", "UPDATE a SET n = 7", 1),
+        ("SELECT * FROM notes", "INSERT INTO notes VALUES (1, 1)", 2), ("TABLE notes", "DELETE FROM notes", 2),
+        ("UPDATE a SET n = 1 WHERE n = 5", "UPDATE a SET n = 5", 2))
+    with PostgresServer() as server, connect(server.postgres) as session, connect(server.postgres) as other:
+        for statement in (*TABLES, "CREATE TABLE c (id bigint PRIMARY KEY, n bigint)",
+                          "CREATE MATERIALIZED VIEW kept AS SELECT id, max(n) AS n FROM c GROUP BY id"):
+            session.execute(statement)
+        for read, changed, commits in cases:
+            for place, level in enumerate(levels):
+                other.execute("INSERT OR REPLACE INTO a VALUES (1, 0); INSERT OR REPLACE INTO c VALUES (1, 0);"
+                              "INSERT INTO notes VALUES (1, 1)")
+                session.execute(f"BEGIN ISOLATION LEVEL {level}; COMMIT AND CHAIN")
+                if read.startswith("COPY"):
+                    with session.cursor().copy(read) as copy:
+                        assert len(list(copy)) == 1
+                else:
+                    session.execute(read)
+                other.execute(changed.replace(" a ", " c ") if "kept" in read else changed)
+                session.execute("INSERT OR REPLACE INTO b VALUES (1, 1)")
+                assert state(session, "COMMIT") == (None if place < commits else "40001"), (read, changed, level)
+
+        session.execute("BEGIN ISOLATION LEVEL REPEATABLE READ")
+        for _ in range(3):  # the last one has a kept plan
+            assert session.execute("SELECT n FROM c WHERE id = %s", [1], prepare=True).fetchall() == [(0,)]
+        other.execute("UPDATE c SET n = 1")
+        assert rows(session.cursor("fdw"), "SELECT n FROM c") == [(1,)]
+        with pytest.raises(driver().errors.SerializationFailure, match="c has changed since this transaction read it"):
+            session.execute("SELECT n FROM c WHERE id = %s", [1], prepare=True)
+        session.execute("ROLLBACK; BEGIN ISOLATION LEVEL SERIALIZABLE; SELECT * FROM c")
+        other.execute("UPDATE c SET n = 2")
+        session.execute("COMMIT")
+
+
+def test_postgres_transactions_that_are_serializable_have_no_write_skew() -> None:
+    with PostgresServer() as server, connect(server.postgres) as one, connect(server.postgres) as two, \
+            ThreadPoolExecutor(2) as pool:
+        for statement in TABLES[:2]:
+            one.execute(statement)
+        for id in range(20):
+            for session, table in (one, "a"), (two, "b"):
+                session.execute("BEGIN ISOLATION LEVEL SERIALIZABLE; SELECT count(*) FROM a, b;"
+                                f"INSERT INTO {table} VALUES ({id}, 0)")
+            assert set(pool.map(state, (one, two), ["COMMIT"] * 2)) == {None, "40001"}
+
+
+def test_postgres_transactions_say_that_a_create_stays() -> None:
+    create = "BEGIN; CREATE TABLE IF NOT EXISTS {} (id bigint PRIMARY KEY)"
+    with PostgresServer() as server, connect(server.postgres) as session:
+        session.execute(create.format("t"))
+        assert failure(session, "ROLLBACK").startswith("0A000 ROLLBACK cannot undo this, so it stays: CREATE TABLE")
+        session.execute(create.format("t"))
+        session.execute("ROLLBACK")
+        session.execute(create.format("u"))
+        assert failure(session, "INSERT INTO u VALUES (NULL)").endswith("and stays: CREATE TABLE")
+        session.execute("ROLLBACK")
 
 
 def test_postgres_transactions_read_a_plain_view_in_their_zone() -> None:

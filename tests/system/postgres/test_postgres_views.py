@@ -1,5 +1,6 @@
 """A definition from the PostgreSQL port means what its SELECT means there."""
 import datetime
+import subprocess
 from typing import Any
 
 import pytest
@@ -7,8 +8,10 @@ import pytest
 from support.applying import apply, matches_its_definitions
 from support.databases import Postgres
 from support.harness import wait_for
+from support.neighbours import program
 from support.postgres import PostgresServer, connect, driver, failure, rows, state
 from support.postgres_notices import notices_of
+from support.statements import settled
 
 COLUMNS = "id bigint, k text, ms bigint, at timestamptz, props jsonb"
 ROWS = ("""(1, 'apple', 1, '2024-03-09 03:30Z', '{"paid": true}'), (2, 'Avocado', 0, '2024-03-10 23:00Z', """
@@ -105,7 +108,8 @@ def test_postgres_views_give_each_function_its_value_for_a_reader_in_another_zon
         session.execute("SET TimeZone = 'America/New_York'")
         calls = [f"{name}({arguments})" for name, in server.sql("SELECT DISTINCT name FROM sys.functions")
                  for arguments
-                 in ("", "at", "at::timestamp", "at, '1d'", "'%H', at", "'day', at, at + interval '3 hours'")]
+                 in ("", "at", "at::timestamp", "at, '1d'", "at, '1h'", "at::timestamp, '1d'", "'%H', at",
+                     "'%H', at::timestamp", "'day', at, at + interval '3 hours'", "'hour', at, at + interval '2 days'")]
         differing, compared = [], set()
         for call in calls:
             query = f"SELECT {call}::text AS result FROM s WHERE id = 1"
@@ -134,6 +138,7 @@ def test_postgres_views_keep_a_time_without_a_zone() -> None:
         with session.cursor().copy("COPY t FROM STDIN") as copy:
             copy.write("2\t2024-03-08 00:00:00\n")
         session.execute("INSERT INTO t VALUES (3, '2024-03-08'); UPDATE t SET day = day + interval '0 hours'")
+        settled(server)
         for zone in "America/New_York", "Asia/Tokyo":
             session.execute(f"SET TimeZone = '{zone}'")
             for name in "plain", "stacked", "derived", "grouped", "over_flow", "refreshed", "t", "keyless":
@@ -161,7 +166,9 @@ def test_postgres_definitions_of_each_kind_have_the_meaning_of_their_select() ->
             CREATE ALERT fruit AS SELECT k FROM s WHERE k LIKE 'a%' EACH (k) EVERY 100ms;
             CREATE QUERY mean (:ids INTEGER[], :top INTEGER DEFAULT 1) AS
               SELECT sum(ms) / count(*) AS mean FROM s WHERE id IN (:ids) AND k LIKE '%' LIMIT :top""")
+        settled(server)
         session.execute("ALTER MATERIALIZED VIEW days ADD COLUMN part AS CAST(sum(ms) * 2.5 AS int) + count")
+        settled(server)
         for name, wanted in (("totals", [[50]]), ("days", [["2024-03-08", 1, 4]]), ("top", [[None]]),
                              ("paid", [[1, "true"], [2, "false"]]), ("latest", [[1, 3], [3, 0]])):
             wait_for(lambda name=name, wanted=wanted: server.sql(f"SELECT * FROM {name} ORDER BY 1") == wanted, name)
@@ -188,11 +195,30 @@ def test_postgres_definitions_keep_their_meaning_in_a_plan_and_in_their_printed_
         printed = matches_its_definitions(server)
         assert printed.count("GLOB 'a*'") == 6, printed
         with PostgresServer() as other, connect(other.postgres) as second:
-            second.execute(printed.replace("INTEGER", "bigint").replace("at TIMESTAMP", "at timestamptz"))
+            second.execute(printed)
             assert matches_its_definitions(other) == printed
         assert "unchanged" not in actions(script.replace("'a%'", "'A%'").replace("'A%';\n        CREATE ALERT",
                                                                                  "'A%' FROM NOW; CREATE ALERT"))
         assert matches_its_definitions(server).count("GLOB 'A*'") == 6
+
+
+def test_printed_definitions_mean_the_same_through_psql() -> None:
+    with PostgresServer() as server, PostgresServer() as other:
+        for statement in ("CREATE STREAM s (n INTEGER, k TEXT DEFAULT 'a', at TIMESTAMP, small INTEGER BITS 16)",
+                          "CREATE TABLE t (id INTEGER PRIMARY KEY, k TEXT DEFAULT 'a', at TIMESTAMP LOCAL)",
+                          "CREATE VIEW v AS SELECT n FROM s WHERE k LIKE 'A%'",
+                          "CREATE MATERIALIZED VIEW m AS SELECT k, sum(n) / count(*) AS mean FROM s GROUP BY k",
+                          "CREATE STREAM d AS SELECT n FROM s WHERE k LIKE 'A%'",
+                          "CREATE ALERT a AS SELECT n FROM s WHERE k LIKE 'A%' EACH (n)",
+                          "CREATE QUERY q AS SELECT n FROM s WHERE k LIKE 'A%'"):
+            server.sql(statement)
+        printed = matches_its_definitions(server)
+        ran = subprocess.run([program("psql", "postgresql-client"), f"postgresql://127.0.0.1:{other.postgres}", "-Xv",
+                              "ON_ERROR_STOP=1"], input=printed, text=True, capture_output=True, check=False)
+        assert ran.returncode == 0, ran.stderr
+        assert matches_its_definitions(other) == printed
+        other.sql("INSERT INTO s (n) VALUES (5000000000)")
+        assert other.sql("SELECT n FROM v") == [[5_000_000_000]]
 
 
 def test_postgres_definitions_that_cannot_be_translated_are_refused() -> None:
@@ -210,6 +236,7 @@ def test_postgres_definitions_that_cannot_be_translated_are_refused() -> None:
         said = failure(session, "CREATE MATERIALIZED VIEW days AS SELECT id, at AT TIME ZONE 'Asia/Tokyo' AS t FROM s")
         session.execute(said.split("write: ")[1].split(". To run")[0])
         session.execute("CREATE STREAM advised AS SELECT payload ->> 'n' AS n FROM raw")
+        settled(server)
         wait_for(lambda: rows(session, "TABLE advised") == [("1",)], "the derived event")
 
 
@@ -219,12 +246,14 @@ def test_postgres_views_divide_a_sum_by_the_declared_width() -> None:
             INSERT INTO t VALUES (1, 1, 1), (2, 0, 0); INSERT INTO keyless VALUES (1), (0);
             CREATE VIEW staged AS SELECT * FROM t; CREATE MATERIALIZED VIEW kept AS SELECT id, n, big FROM t;
             CREATE VIEW counted AS SELECT count(nullif(n, 0)) AS n FROM t GROUP BY id""")
+        settled(server)
         for relation, column, half in (("t", "n", 0), ("t", "big", 0.5), ("keyless", "n", 0), ("staged", "n", 0),
                                        ("staged", "big", 0.5), ("kept", "n", 0), ("counted", "n", 0.5)):
             query = f"SELECT total / 2 AS half FROM (SELECT sum({column}) AS total FROM {relation}) sums"
             assert notices_of(session, f"CREATE OR REPLACE VIEW v AS {query}") == ""
             assert rows(session, query) == rows(session, "TABLE v") == [(half,)], query
         session.execute("CREATE MATERIALIZED VIEW sums AS SELECT sum(n) AS n, sum(big) AS big FROM t")
+        settled(server)
         assert rows(session, "SELECT n / 2, big / 2 FROM sums") == [(0, 0.5)]
 
 
@@ -245,7 +274,8 @@ def test_postgres_flows_keep_their_own_clauses() -> None:
                     (view, "SELECT window_end, kind, sum(qty) AS qty FROM SESSION(o, 30m) LEFT JOIN p "
                            "FOR SYSTEM_TIME AS OF PROCTIME() USING (sku) GROUP BY window_end, kind FROM NOW"),
                     (view,
-                     f"SELECT bucket(window_start, '1d') AS day, sum(n) AS n FROM {zone[0]}0 GROUP BY day KEEP 400d"),
+                     f"SELECT bucket(window_start, '1d', 'Asia/Tokyo') AS day, sum(n) AS n FROM {zone[0]}0 "
+                     "GROUP BY day KEEP 400d"),
                     (view, "SELECT sku, count(*) FROM o WHERE ts > now() - interval '1 hour' GROUP BY 1 WITH DATA"),
                     (view, "SELECT sku, count(*) FROM o WHERE ts::date > current_date - 30 GROUP BY 1"),
                     (view, "SELECT sku, count(*) FROM o WHERE ts > now() - 7d GROUP BY 1"),
@@ -276,6 +306,7 @@ def test_postgres_flows_compare_with_the_clock_in_the_sessions_zone() -> None:
                 "ts > now() - 7d", "date_trunc('day', now()) - interval '1 day' + 1h > ts")):
             query = f"SELECT count(*), bool_and(ts IS NOT NULL) FROM o WHERE {condition}"
             session.execute(f"CREATE MATERIALIZED VIEW v{number} AS {query}")
+            settled(server)
             wait_for(lambda n=number, query=query: rows(session, f"TABLE v{n}") == rows(session, query), condition)
         assert "write it in hours" in failure(session, "CREATE MATERIALIZED VIEW refused AS SELECT count(*) FROM o "
                                                        "WHERE ts > now() - interval '1 month'")
@@ -291,7 +322,9 @@ def test_postgres_flows_copy_a_plain_view_only_if_the_zone_is_the_same() -> None
         create = "CREATE MATERIALIZED VIEW m AS SELECT day, count(*) AS n FROM p GROUP BY 1"
         assert "SET TIME ZONE 'UTC'" in failure(session, create)
         session.execute("SET TIME ZONE 'UTC';" + create)
+        settled(server)
         assert server.sql("SELECT * FROM m") == [["2024-03-09", 1]]
         session.execute("CREATE MATERIALIZED VIEW d AS SELECT m.n FROM ((public.m JOIN public.m n USING (day)) "
                         "JOIN kinds ON count > m.n)")
+        settled(server)
         assert server.sql("SELECT * FROM d") == [[1]]

@@ -13,6 +13,7 @@ import socket
 import subprocess
 import tempfile
 from collections.abc import Iterator
+from pathlib import Path
 from unittest import mock
 
 import pytest
@@ -104,8 +105,7 @@ def test_conditions_are_sent_although_the_log_is_frozen_too() -> None:
                 chat.fires("sys.disk_hung", "n1", "Check the device")
                 assert server.request("GET", "/readyz")[0] == 503
             chat.resolves("sys.disk_hung", "n1")
-            with open(server.log.name) as log:
-                assert "alert_firing alert=sys.disk_hung" in log.read()
+            wait_for(lambda: "alert_firing alert=sys.disk_hung" in Path(server.log.name).read_text(), "the log's line")
 
 
 @pytest.mark.slow
@@ -300,6 +300,10 @@ def test_conditions_of_a_wrong_clock_many_elections_and_lost_nodes() -> None:
         assert not chat.attempts("sys.elections")
         leaders = itertools.cycle([second, first])
         chat.fires("sys.elections", "leader", "Cluster screen", lambda: cluster.make_leader(next(leaders)))
+        # A slow election also fires this alert, and that message names no lost node.
+        majority = "SELECT state, undelivered FROM sys.alerts WHERE name = 'sys.no_majority'"
+        wait_for(lambda: first.sql(majority) == [["ok", 0]], "the end of earlier alerts")
+        chat.messages.clear()
         second.kill()
         third.kill()
         chat.fires("sys.no_majority", "n1", "n2, n3")

@@ -114,6 +114,20 @@ def test_disk_cuts_take_only_what_the_server_adds_and_hide_no_statement_from_und
         assert first_offset(server) <= 8 * (sent_mib + 4)
 
 
+def test_disk_cuts_take_only_the_dead_letters_that_are_older_than_min():
+    def letters(stream):
+        return server.sql(f"SELECT count(*) FROM {stream}_dead_letters", allow_stale=True)[0][0]
+    with small_disk("400m") as point, Server(data=point) as server:
+        for stream, least in ("young", "1d"), ("s", "1ms"):
+            server.sql(f"CREATE STREAM {stream} (n INTEGER NOT NULL) PARTITIONS 1 RETAIN 30d MIN {least}")
+            for _ in range(2):
+                assert server.post(stream, ONE_MIB)[1]["rejected"] == 8
+        becomes(lambda: letters("s"), 16, "the dead letters")
+        leave_free(point, 190)
+        grow_until(server, lambda: letters("s") == 0)
+        assert letters("young") == 16
+
+
 def test_disk_cuts_spare_what_a_lossless_sink_has_not_written():
     with small_disk("400m") as point, Folder() as lake, Server(data=point, env=settings(None, lake=lake.url)) as server:
         server.sql("CREATE STREAM s (a TEXT) PARTITIONS 1 RETAIN 30d MIN 1ms")
@@ -173,6 +187,8 @@ def test_disk_cuts_ignore_the_peak_of_another_program_and_tell_readers_of_a_cut(
             assert server.post("s", ONE_MIB.replace('{"a"', f'{{"ts": {now_ms}, "a"'))[1]["accepted"] == 8
         # Enough events for a scan that filters them itself.
         assert server.post("s", f'{{"ts": {now_ms}}}\n' * 3000)[1]["accepted"] == 3000
+        # Segments that are written after the disk has filled would be the server's own growth.
+        becomes(lambda: server.sql("SELECT count(*) FROM s"), [[8 * 12 + 3000]], "the segments")
         leave_free(point, 50)
         wait_until_full(server, "s")
         assert not becomes_true(lambda: first_offset(server) > 0, 2)
@@ -213,7 +229,7 @@ def test_disk_cuts_count_only_growth_that_lasts_and_by_its_size_on_the_disk():
         wait_for(lambda: first_offset(server) > 0, "the cut for the last 7 MiB")
         assert not becomes_true(lambda: first_offset(server) > 8 * 7, 1)
         send(server, 6, "dropped")
-        assert server.sql("SELECT count(*) FROM dropped") == [[8 * 6]]
+        becomes(lambda: server.sql("SELECT count(*) FROM dropped"), [[8 * 6]], "its segments")
         # This comes last, because it also frees a file of the WAL, which can end the shortage.
         server.sql("DROP STREAM dropped")
         assert not becomes_true(lambda: first_offset(server) > 8 * 7, 1)
@@ -263,6 +279,7 @@ def test_disk_cuts_warn_a_group_by_the_time_that_the_disk_can_hold():
         server.sql("CREATE STREAM s (a TEXT) PARTITIONS 1 RETAIN 30d MIN 1ms")
         assert wire.commit("g", "s", 0) == 0
         send(server, 12)
+        becomes(lambda: server.sql("SELECT count(*) FROM s"), [[8 * 12]], "the segments")
         condition = "SELECT object FROM sys.conditions WHERE name = 'sys.group_retention'"
         assert not becomes_true(lambda: server.sql(condition), 1)
         leave_free(point, 202)

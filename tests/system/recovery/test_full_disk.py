@@ -1,8 +1,11 @@
 """A full disk always has a way out."""
+import itertools
 import json
 import os
 import signal
 import subprocess
+
+import pytest
 
 from support.disks import fill, is_allocated, small_disk, turned_away, wait_until_full
 from support.harness import Server, noise, wait_for
@@ -27,7 +30,8 @@ def prepare(server: Server, point: str, *names: str) -> None:
         server.sql(f"CREATE STREAM {name} (text TEXT)")
         for _ in range(2):
             assert server.post(name, EVENTS)[0] == 200
-        assert server.sql(f"SELECT count(*) FROM {name}") == [[128]]
+        # A query waits only a few seconds for apply, and then answers with a warning.
+        wait_for(lambda query=f"SELECT count(*) FROM {name}": server.sql(query) == [[128]], "its events")
     wait_for(lambda: is_allocated(os.path.join(point, "d", "weir.reserve")), "the reserve")
 
 
@@ -43,6 +47,30 @@ def test_full_disk_drop_and_retain_work_while_others_take_every_free_byte() -> N
         server.start()
         assert server.sql("SELECT name FROM sys.streams ORDER BY name") == [["kept"], ["short"]]
         assert server.sql("SELECT count(text) FROM kept UNION ALL SELECT count(*) FROM short") == [[128], [0]]
+
+
+@pytest.mark.costly
+@pytest.mark.parametrize("restarts", [False, True], ids=["running", "restarted"])
+def test_full_disk_drop_works_when_others_have_taken_what_the_reserve_gave_up(restarts: bool) -> None:
+    def take_all() -> None:
+        os.rename(fill(point), os.path.join(point, f"taken{next(numbers)}"))
+    numbers = itertools.count()
+    with small_disk("320m") as point, Server(data=point) as server:
+        prepare(server, point, "gone", "kept")
+        reserve = os.path.join(point, "d", "weir.reserve")
+        for _ in range(2):  # each start gives up the reserve
+            assert server.post("kept", '{"text": "to replay"}')[0] in (200, 503)
+            server.kill()
+            take_all()
+            server.start()
+            wait_for(lambda: os.path.exists(reserve) and os.path.getsize(reserve) >= 6 * MIB, "a part of the reserve")
+            if not restarts:
+                break
+        take_all()
+        folders = len(os.listdir(point + "/d/shards/0/streams"))
+        server.sql("DROP STREAM gone")
+        wait_for(lambda: len(os.listdir(point + "/d/shards/0/streams")) < folders, "the files of the stream to go")
+        assert server.sql("SELECT count(text) FROM kept") == [[129]]
 
 
 def test_full_disk_max_frees_the_open_segment() -> None:
@@ -99,7 +127,8 @@ def test_full_disk_delete_works_or_says_why_not_after_the_alert() -> None:
         wait_for(lambda: b"is behind" in server.sql_answer("SELECT count(*) FROM t")[2], "an entry that waits")
         assert b"needs 16 MiB of free disk space" in server.sql_answer("DELETE FROM t WHERE k = 1")[2]
         server.sql("DELETE FROM strict_dead_letters WHERE true", timeout_ms=10_000)
-        assert server.sql("SELECT count(*) FROM strict_dead_letters UNION ALL SELECT count(*) FROM t") == [[0], [1]]
+        counts = "SELECT count(*) FROM strict_dead_letters UNION ALL SELECT count(*) FROM t"
+        wait_for(lambda: server.sql(counts) == [[0], [1]], "the rewrite")
 
 
 def test_full_disk_refuses_to_write_the_rows_of_a_table_again() -> None:
@@ -118,8 +147,9 @@ def test_full_disk_drop_works_without_inodes() -> None:
         prepare(server, point, "gone", "kept")
         info = os.statvfs(point)
         subprocess.run(["mount", "-o", f"remount,nr_inodes={info.f_files - info.f_ffree + 50}", point], check=True)
-        for number in range(os.statvfs(point).f_ffree):
-            os.mkdir(os.path.join(point, str(number)))
+        with pytest.raises(OSError, match="No space left"):  # the server also creates and removes files
+            for number in itertools.count():
+                os.mkdir(os.path.join(point, str(number)))
         wait_for(lambda: turned_away(server, "kept"), "503 disk_full")
         before = free_bytes(point)
         server.sql("DROP STREAM gone")

@@ -174,7 +174,9 @@ def stop_when_shrunk(server):
 
     def is_idle():
         with contextlib.closing(sqlite3.connect(f"file:{path}?mode=ro", uri=True)) as rows:
-            return rows.execute("SELECT 1 FROM _dropped").fetchall() == []
+            # A start begins an unfinished compaction anew. The compacted table has row ids, and so an index of keys.
+            is_compacted = rows.execute("SELECT 1 FROM sqlite_schema WHERE name GLOB 'sqlite_autoindex_v*'").fetchall()
+            return is_compacted and rows.execute("SELECT 1 FROM _dropped").fetchall() == []
 
     for _ in range(20):
         wait_for(is_idle, "the end of the upkeep")

@@ -1,13 +1,16 @@
 """Stored SQL and flows keep their results and their tokens when the data format is raised, or are listed."""
+import hashlib
 import json
 import tempfile
+from pathlib import Path
 from typing import Any
 
 import pytest
 from support.applying import applies, apply, definitions, edited, refuses
-from support.harness import wait_for
+from support.harness import FORMAT, wait_for
 from support.postgres import PostgresServer, connect
 from support.stored_sql import JSON, Keyed, answer_of, run
+from support.three_nodes import Cluster
 
 # Each has another result by the new rules.
 CHANGED = [
@@ -20,6 +23,8 @@ CHANGED = [
     "SELECT 1 AS x UNION SELECT 2 INTERSECT SELECT 2",
     "SELECT count(DISTINCT doc.u) AS x FROM s",
     "SELECT count(*) AS x FROM s GROUP BY doc.u",
+    "SELECT DISTINCT doc.u AS x FROM s",
+    "SELECT count(*) AS x FROM s a JOIN s b ON a.doc.u = b.doc.u",
     "SELECT count(*) AS x FROM s WHERE doc.ok = true",
     "SELECT count(*) OVER (ORDER BY day RANGE 20 PRECEDING) AS x FROM s ORDER BY n",
     "SELECT last(n) AS x FROM (SELECT n, paid_at FROM s)",
@@ -63,22 +68,31 @@ def served(server: Any, path: str, key: str) -> Any:
     return [column["name"] for column in answer["columns"]], answer["rows"]
 
 
+def store_everywhere(server: Any) -> str:
+    """Stores each query as a saved query, a view and a tile. Returns a token for them."""
+    run(server, PIPELINE + EVENTS)
+    for n, query in enumerate(QUERIES):
+        put(server, f"queries/q{n}", {"sql": query})
+        server.sql(f"CREATE VIEW v{n} AS {query}")
+    put(server, "dashboards/d", BOARD)
+    return token(server, queries=[f"q{n}" for n in range(len(QUERIES))], dashboard="d")
+
+
+def stored_results(server: Any, key: str) -> Any:
+    return [(served(server, f"queries/q{n}/rows", key), served(server, f"dashboards/d/embedded?tile={n}", key),
+             server.sql(f"SELECT * FROM v{n}")) for n in range(len(QUERIES))]
+
+
 @pytest.mark.costly
 def test_stored_sql_keeps_its_results_and_tokens_when_the_format_is_raised() -> None:
     numbers = range(len(QUERIES))
 
     def results(server: Any) -> Any:
-        return [(served(server, f"queries/q{n}/rows", key), served(server, f"dashboards/d/embedded?tile={n}", key),
-                 server.sql(f"SELECT * FROM v{n}")) for n in numbers]
+        return stored_results(server, key)
 
     with tempfile.TemporaryDirectory(prefix="weir-test-") as data:
         with Keyed(data, **HOLD) as held:
-            run(held, PIPELINE + EVENTS)
-            for n, query in enumerate(QUERIES):
-                put(held, f"queries/q{n}", {"sql": query})
-                held.sql(f"CREATE VIEW v{n} AS {query}")
-            put(held, "dashboards/d", BOARD)
-            key = token(held, queries=[f"q{n}" for n in numbers], dashboard="d")
+            key = store_everywhere(held)
             before = results(held)
             assert [held.sql(query) for query in QUERIES] == [rows for _, _, rows in before]
             assert held.sql_answer("CREATE VIEW early AS SELECT 1 SEMANTICS 11")[0] == 503
@@ -109,6 +123,48 @@ def test_stored_sql_keeps_its_results_and_tokens_when_the_format_is_raised() -> 
             raised.start()
             assert results(raised) == before
             assert raised.sql(FIRING) == firing
+
+
+@pytest.mark.costly
+def test_stored_sql_keeps_its_results_and_tokens_on_every_node_of_a_cluster(tmp_path: Path) -> None:
+    secret = tmp_path / "secret"
+    secret.touch(0o600)
+    secret.write_text(hashlib.sha256(b"tokens").hexdigest())
+    keys = {"WEIR_AUTH_KEYS": "ops:admin:" + hashlib.sha256(b"ops").hexdigest(),
+            "WEIR_AUTH_TOKEN_SECRET_FILE": str(secret)}
+    listed = "SELECT kind, name, problem FROM sys.outdated_sql ORDER BY 1, 2, 3"
+    with Cluster(env={**keys, **HOLD}, headers={"Authorization": "Bearer ops"}) as cluster:
+        cluster.start()
+        first = cluster.leader()
+        put(first, "queries/ungrouped", {"sql": "SELECT k, n FROM s GROUP BY k"})  # unchecked without its stream
+        key = store_everywhere(first)
+        before = stored_results(first, key)
+        wait_for(lambda: first.sql(FIRING), "the alert")
+
+        for node in cluster.nodes:  # the last one raises the format
+            node.stop()
+            del node.env["WEIR_STORAGE_HOLD_FORMAT"]
+            cluster.start()
+            assert stored_results(node, key) == before, node.name
+        for node in cluster.nodes:
+            wait_for(lambda node=node: node.sql("SELECT min(format) FROM sys.nodes") == [[FORMAT]], "the format")
+            wait_for(lambda node=node: not node.sql(UNSETTLED), "the review")
+        outdated = cluster.same_rows(listed)
+        assert ["query", "ungrouped", "refused"] in outdated
+        assert {name for _, name, problem in outdated if problem == "old result"} == {
+            "d", "plain", "flow", "refreshed", "whole", "mean", "halves",
+            *(f"{kind}{n}" for kind in "qv" for n in range(len(CHANGED)))}
+
+        cluster.leader().kill()
+        leader = cluster.leader()
+        cluster.start()
+        leader.sql("REFRESH MATERIALIZED VIEW refreshed")
+        for node in cluster.nodes:
+            assert stored_results(node, key) == before, node.name
+            assert node.sql(MEAN) == [["a", 3.5]]
+            assert [node.sql(f"SELECT mean FROM {name}") for name in ("plain", "flow", "refreshed")] == [[[3]]] * 3
+        assert cluster.same_rows(listed) == outdated
+        assert cluster.same_rows("SELECT count(*) FROM sys.alerts WHERE name = 'whole' AND state = 'firing'") == [[1]]
 
 
 @pytest.mark.costly
@@ -184,6 +240,7 @@ def test_postgres_port_keeps_its_own_results() -> None:
         for query, wanted in [("SELECT sum(n) / count(*) FROM t", 3), ("SELECT sum(big) / count(*) FROM t", 3.5),
                               ("SELECT total / 2 FROM (SELECT sum(n) AS total FROM t) s", 3),
                               ("SELECT total::bigint / 2 FROM counted", 1),
+                              ("SELECT round(n * 1.0 / 3, 2) || '%' FROM t WHERE id = 1", "1.00%"),
                               ("SELECT jsonb_object_agg('k', id) FROM t", {"k": 2}),
                               ("SELECT doc::text || '{}' LIKE '%}{}' FROM t LIMIT 1", True),
                               ("SELECT bool_and(random() BETWEEN 0 AND 1) FROM t", True)]:

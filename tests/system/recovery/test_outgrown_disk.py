@@ -10,6 +10,7 @@ import pytest
 
 from support.disks import free_mib, is_allocated, leave_free, small_disk
 from support.harness import Server, noise, wait_for, wait_live
+from support.targets import becomes
 from support.three_nodes import Cluster
 
 DISK = "280m"
@@ -39,7 +40,8 @@ def has_stopped(server: Any, flow: str, why: str = "the disk had no room") -> bo
 def check_goes_on(server: Any) -> None:
     wait_for(lambda: server.request("GET", "/readyz")[0] == 200, "a ready node")
     wait_for(lambda: server.post("other", '{"a": 1}')[0] == 200, "an accepted event")
-    assert server.sql("SELECT count(*) > 0 FROM other")[0][0]
+    # A query waits only a few seconds for apply, which may still be removing a large flow.
+    becomes(lambda: server.sql("SELECT count(*) > 0 FROM other"), [[1]], "the event")
     assert server.sql("SELECT count(*) FROM visits") == [[EVENTS]]
 
 
@@ -114,8 +116,9 @@ class Replaying(Server):
 
 
 @pytest.mark.costly
-@pytest.mark.parametrize("holds_format", ["false", "true"], ids=["newest", "upgraded"])
-def test_outgrown_disk_takes_a_drop_while_the_replay_waits(holds_format: str) -> None:
+@pytest.mark.parametrize(("holds_format", "still_holds"), [("false", "false"), ("true", "false"), ("true", "true")],
+                         ids=["newest", "upgraded", "held"])
+def test_outgrown_disk_takes_a_drop_while_the_replay_waits(holds_format: str, still_holds: str) -> None:
     with small_disk(DISK) as point:
         with Server(data=point, env={"WEIR_STORAGE_HOLD_FORMAT": holds_format}) as server:
             server.sql(STREAM)
@@ -124,7 +127,7 @@ def test_outgrown_disk_takes_a_drop_while_the_replay_waits(holds_format: str) ->
             send_visits(server)
             wait_until_flow_waits(server)
             server.kill()
-        with Replaying(data=point) as server:
+        with Replaying(data=point, env={"WEIR_STORAGE_HOLD_FORMAT": still_holds}) as server:
             server.sql("DROP STREAM v")
             check_goes_on(server)
 
@@ -146,6 +149,48 @@ def test_outgrown_disk_is_ended_by_a_drop_before_format_11() -> None:
         wait_for(lambda: server.request("GET", "/readyz")[0] == 503, "a node that says so")
         server.sql("DROP VIEW v")
         check_goes_on(server)
+
+
+@pytest.mark.costly
+def test_outgrown_disk_stops_the_view_in_a_replay_before_format_11() -> None:
+    with node_with(HOPPING, "CREATE MATERIALIZED VIEW beside AS SELECT count(*) AS n FROM visits",
+                   env={"WEIR_STORAGE_HOLD_FORMAT": "true"}) as server:
+        send_visits(server)
+        wait_until_flow_waits(server)
+        for _ in range(2):
+            server.kill()
+            server.start()
+            wait_for(lambda: has_stopped(server, "v"), "a stopped view")
+            assert server.sql("SELECT n FROM beside") == [[EVENTS]]
+        server.sql("DROP VIEW v")
+        check_goes_on(server)
+
+
+@pytest.mark.slow
+def test_outgrown_disk_takes_a_drop_on_three_nodes_that_all_restart_before_format_11() -> None:
+    def drops(node: Any) -> bool:
+        with contextlib.suppress(OSError):
+            return bool(node.request("POST", "/v1/sql", "DROP VIEW IF EXISTS v", timeout=5)[0] == 200)
+        return False
+    with contextlib.ExitStack() as stack:
+        cluster = stack.enter_context(Cluster(disks=[stack.enter_context(small_disk(DISK)) for _ in range(3)],
+                                              env={"WEIR_STORAGE_HOLD_FORMAT": "true"}))
+        cluster.start()
+        leader = cluster.leader()
+        leader.sql(STREAM)
+        leader.sql(HOPPING)
+        wait_live(leader, "v")
+        send_visits(leader)
+        for node in cluster.nodes:
+            wait_until_flow_waits(node)
+        for node in cluster.nodes:
+            node.kill()
+        for node in cluster.nodes:
+            node.start()
+        wait_for(lambda: any(drops(node) for node in cluster.nodes), "the DROP")
+        for node in cluster.nodes:
+            check_goes_on(node)
+        assert cluster.same_rows("SELECT count(*) FROM sys.views") == [[0]]
 
 
 @pytest.mark.slow

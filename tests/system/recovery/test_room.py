@@ -70,8 +70,9 @@ def test_room_sizes_add_up_and_include_the_state_of_flows():
         shown = sizes(server)
         used = int(subprocess.check_output(["du", "-sB1", server.data + "/d"]).split()[0])
         assert abs(sum(shown.values()) - used) < used / 10 and shown["other files"] < MIB, (shown, used)
-        assert server.sql("SELECT bytes FROM sys.views WHERE name = 'v'") == [[shown["v"]]]
-        assert server.metric('weir_object_bytes{kind="view",object="v"}') == shown["v"]
+        # A start measures the view again, so its size can change between two reads.
+        wait_for(lambda: server.sql("SELECT bytes FROM sys.views WHERE name = 'v'")[0][0] == sizes(server)["v"]
+                 == server.metric('weir_object_bytes{kind="view",object="v"}'), "one size everywhere")
 
 
 @pytest.mark.costly

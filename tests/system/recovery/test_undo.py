@@ -7,6 +7,7 @@ import subprocess
 
 import pytest
 
+from support.archived_streams import ahead
 from support.archives import Vault, acknowledged, stored_numbers, wait_for_state
 from support.harness import PATIENCE, Server, wait_for, wait_live
 from support.kafka import batch, delete_records, produce, retried
@@ -348,13 +349,16 @@ def test_undo_stops_before_it_loses_or_revives_anything():
         assert vault.undo(server, "old", "--to", mark["index"])[1]["old"][0] == 2
         assert server.sql("SELECT n FROM old") == [[1], [2]]
 
-        run(server, "CREATE STREAM brief (n INTEGER) RETAIN 1s", "CREATE STREAM clock (n INTEGER) RETAIN 1s")
+        run(server, "CREATE STREAM brief (n INTEGER) RETAIN 1d", "CREATE STREAM clock (n INTEGER) RETAIN 1d")
         for stream in "brief", "clock":
             send(server, stream, ['{"n":1}'])
         server.sql("DROP STREAM brief")
+        assert server.stop() == 0
+        server.env |= ahead(vault, 2)
+        server.start()
         becomes(lambda: server.sql("SELECT count(*) FROM clock"), [[0]], "the expiry")
         assert "--retain" in vault.undo(server, "brief", "--yes", code=6)[0]
-        assert vault.undo(server, "brief", "--retain", "1d")[1] == {"brief": [1, None]}
+        assert vault.undo(server, "brief", "--retain", "30d")[1] == {"brief": [1, None]}
         assert not glob.glob(vault.folder + "/weir-undo-*")
 
 

@@ -196,6 +196,21 @@ def test_undo_finds_the_delete_of_a_transaction_that_also_updates():
         assert server.sql("SELECT * FROM t ORDER BY id") == [[1, 0], [2, 7]]
 
 
+def test_undo_does_not_pass_an_erasure_by_a_transaction_in_silence():
+    with Vault() as vault, PostgresServer(env=vault.env) as server, connect(server.postgres) as session:
+        wait_for_state(server, "running")
+        run(server, "CREATE TABLE t (id INTEGER PRIMARY KEY)", "INSERT INTO t VALUES (1), (2), (3)",
+            "DELETE FROM t WHERE id = 1 KEEP HISTORY")
+        session.execute("BEGIN; DELETE FROM t WHERE id = 2; COMMIT")
+        run(server, "CREATE STREAM closes_the_round (n INTEGER)")
+        vault.wait_for(server)
+        first = min(vault.rows("delete"), key=lambda row: int(str(row["index"]).split(":")[-1]))["index"]
+        assert "a later DELETE" in vault.undo(server, "t", "--to", first, "--only", code=6)[0]
+        assert server.sql("SELECT * FROM t") == [[3]]
+        vault.undo(server, "t")
+        assert server.sql("SELECT * FROM t ORDER BY id") == [[2], [3]]
+
+
 def test_undo_does_not_pass_an_upsert_to_reach_an_erasure():
     with Vault() as vault, Server(env=vault.env) as server:
         wait_for_state(server, "running")

@@ -48,14 +48,15 @@ def days_left(server):
 
 @pytest.mark.costly
 def test_a_disk_that_others_fill_alerts_two_weeks_ahead_also_with_daily_restarts(tmp_path):
+    """With such frequent checks, a start's few megabytes would count as a fast trend on a disk of some gigabytes."""
     calendar = Calendar(tmp_path)
-    with small_disk("20g") as point, Server(point, env=OFTEN | calendar.env) as server:
+    with small_disk("20t") as point, Server(point, env=OFTEN | calendar.env) as server:
         wait_for(lambda: b"a forecast needs a day" in server.cli("status").stdout, "the first check")
         next_day(server, calendar)  # A single measurement is not stored.
-        for gib in range(19, 14, -1):
-            shrink = ["mount", "-o", f"remount,size={gib}g", point]
+        for tib in range(19, 14, -1):
+            shrink = ["mount", "-o", f"remount,size={tib}t", point]
             next_day(server, calendar, lambda: subprocess.run(shrink, check=True))
-            assert gib < 16 or not forecast_alert(server)
+            assert tib < 16 or not forecast_alert(server)
         wait_for(lambda: "will be full in 14 days" in forecast_alert(server), "the alert")
         assert 14 * DAY < server.metric("weir_disk_full_in_seconds") < 15 * DAY
         status = server.cli("status").stdout.decode()

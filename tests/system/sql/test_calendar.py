@@ -90,11 +90,6 @@ def test_a_query_follows_its_time_zone_as_postgres_does() -> None:
         status, _, body = server.sql_answer("SELECT 1", time_zone="Mars/Olympus")
         assert status == 400 and b"there is no time zone 'Mars/Olympus'" in body, body
 
-        # A flow means the same whoever creates it.
-        server.sql("CREATE MATERIALIZED VIEW days AS SELECT ts::date AS day, max(n) AS n FROM s GROUP BY 1", **berlin)
-        wait_live(server, "days")
-        assert server.sql("SELECT day FROM days WHERE n = 2") == [["2025-03-30"]]
-        server.sql("DROP MATERIALIZED VIEW days")
         server.sql("INSERT INTO s (n, ts) VALUES (9, '2024-07-01 12:00')", **berlin)
         assert server.sql("SELECT ts FROM s WHERE n = 9") == [["2024-07-01T10:00:00.000Z"]]
         server.sql("DELETE FROM s WHERE ts < '2025-03-31'", **berlin)

@@ -52,8 +52,10 @@ def test_the_table_of_a_semi_join_does_not_hide_a_doubt_in_a_later_join():
         assert codes_of(server, "DESCRIBE " + first + "ANTI JOIN shop s ON id = s.id") == ["self_comparison"]
         assert codes_of(server, "SELECT 1 FROM logins l ANTI JOIN copies c ON l.user_id = id "
                                 "JOIN users u ON u.id = l.id") == ["hidden_member"]
-        assert codes_of(server, "SELECT 1 FROM users ANTI JOIN (SELECT email AS bad FROM bounces) b "
-                                "ON bad = 'x'") == ["hidden_member"]
+        anti = "SELECT 1 FROM users ANTI JOIN (SELECT email AS bad FROM bounces) b ON bad = 'x'"
+        assert codes_of(server, "DESCRIBE " + anti) == ["hidden_member"]
+        status, _, body = server.sql_answer(anti)
+        assert status == 400 and b"write bounces.payload ->> 'email'" in body, body
 
 
 def test_doubtful_names_refuse_queries_changes_and_definitions():

@@ -121,6 +121,8 @@ def test_doubts_of_stored_sql_whose_column_was_created_again() -> None:
             run(server, change)
             assert "view v reads column a of t" in doubts(server, "SELECT * FROM v")[0]
             assert "was created again" in answer_of(server.request("GET", "/v1/queries/q/rows"))["warnings"][0]
+            status, _, body = server.sql_answer("DELETE FROM t WHERE a IN (SELECT a FROM v)")
+            assert status == 400 and b"save the SQL again" in body, body
             run(server, f"{view}; CREATE OR REPLACE QUERY q AS SELECT a FROM t LIMIT 5")
             assert doubts(server, "SELECT * FROM v") == []
             assert "warnings" not in answer_of(server.request("GET", "/v1/queries/q/rows"))

@@ -25,6 +25,8 @@ QUERIES = [
     "SELECT count(*) = 0 FROM (SELECT id FROM two, (SELECT id FROM {t} WHERE {r} < 50) s "
     "GROUP BY 1 HAVING count(*) = 1) s",
     "SELECT count(*) > 0 FROM (SELECT id FROM {t}, two WHERE {r} < 50 GROUP BY 1 HAVING count(*) = 1) s",
+    "SELECT count(*) > 0 FROM (SELECT id FROM {t} JOIN two ON {r} < 50 GROUP BY 1 HAVING count(*) = 1) s",
+    "SELECT count(*) BETWEEN 1 AND 2099 FROM (SELECT id FROM two JOIN {t} ON {r} < 50 GROUP BY 1) s",
     "SELECT count(*) = 0 FROM (VALUES ({r})) AS v(r), {t} WHERE r <> r + 0",
     # Calls that are written twice are two draws.
     "SELECT count(*) > 0 FROM (SELECT {r} AS a, {r} AS b FROM {t}) s WHERE a <> b",

@@ -462,10 +462,10 @@ def test_history_keeps_what_happened():
         for _ in range(5):
             before = total()
             server.post("s", "".join(f'{{"n":{n}}}\n' for n in range(1000)))
-            wait_for(lambda: total() - before > 900, "the events in the history")
-            if total() - before < 1100:
+            wait_for(lambda: total() > before, "the events in the history")
+            if 900 < total() - before < 1100:
                 break
-        assert total() - before < 1100
+        assert 900 < total() - before < 1100
         status, _, body = ask("")
         answer = json.loads(body)
         assert status == 200 and answer["step_ms"] % answer["resolution_ms"] == 0, answer["step_ms"]

@@ -54,6 +54,7 @@ def states(server: Any) -> list[str]:
     return [state for state, in server.sql("SELECT state FROM sys.query_log WHERE sql LIKE 'SELECT CASE%' ORDER BY id")]
 
 
+# limit: Queries: rows of a result
 def test_long_results_reach_a_reader_in_every_format() -> None:
     with serving() as server:
         def get(form: str, more: str = "") -> Any:
@@ -73,6 +74,7 @@ def test_long_results_reach_a_reader_in_every_format() -> None:
         assert headers["x-truncated"] == "true" and cut.count(b"\n") == 11_001
 
 
+# limit: Queries: rows of a result
 def test_long_results_are_cut_in_a_tile_and_say_so() -> None:
     with Server() as server:
         answer = json.loads(server.sql_answer(NUMBERS, tile=True)[2])
@@ -154,6 +156,7 @@ def test_long_results_wait_on_disk_for_a_slow_client_and_hold_no_worker() -> Non
         wait_for(lambda: server.metric("weir_query_spill_bytes") == 0, "the files to go")
 
 
+# limit: Queries: HTTP results that wait in files
 def test_long_results_wait_for_their_client_once_the_disk_has_no_room_for_them() -> None:
     with Server(env={"WEIR_LIMITS_QUERY_SPILL": "16MiB"}) as server:
         slow = begin_slowly(server.port, path_of(wide(12_000)))

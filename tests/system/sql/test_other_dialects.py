@@ -1,7 +1,7 @@
 """Statements as people write them for other systems: each refusal or notice names a way out, and that way works."""
 import pytest
 
-from support.harness import Server, wait_for
+from support.harness import Server, wait_for, wait_live
 from support.postgres import PostgresServer, connect
 
 TRIPS = "CREATE STREAM trips (car TEXT, km INTEGER, ts TIMESTAMP, EVENT TIME ts) PARTITIONS 1"
@@ -82,5 +82,6 @@ def test_other_dialects_a_view_has_the_value_of_the_session() -> None:
                 "max(r::real / 3) AS e FROM s"]):
             wanted = session.execute(f"SELECT {select}").fetchall()
             session.execute(f"{VIEW}{number} AS SELECT {select}; CREATE VIEW p{number} AS SELECT {select}")
+            wait_live(server, f"v{number}")
             for name in f"v{number}", f"p{number}":
                 assert session.execute(f"TABLE {name}").fetchall() == wanted, (name, select)

@@ -36,7 +36,9 @@ def test_refused_doubts_treat_a_parameter_beside_a_time_as_its_literal() -> None
         status, _, body = server.sql_answer("DELETE FROM s WHERE ts < now() - ?", params=[60000])
         assert status == 400 and "60000ms" in json.loads(body)["detail"]
         server.sql("DELETE FROM s WHERE ts < now() - ? * 1ms", params=[7200000])
-        assert server.sql("SELECT n FROM s WHERE ts < now() - ? AND n <> ?", params=[60000, "none"]) == [[1]]
+        assert server.sql("SELECT n FROM s WHERE ts < now() - ? AND n <> ?", params=[60000, ""]) == [[1]]
+        assert b"excludes no row" in server.sql_answer("SELECT n FROM s WHERE n <> ?", params=["none"])[2]
+        assert server.sql("SELECT n FROM s WHERE ?1 = 'all' OR n <> ?1", params=["all"]) == [[1]]
         assert server.sql("SELECT n FROM s WHERE n = ?", params=[None]) == []
 
 

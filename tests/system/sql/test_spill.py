@@ -5,6 +5,8 @@ SORT = ("SELECT count(*), sum(n = value) FROM (SELECT value, row_number() OVER (
         "AS n FROM generate_series(1, {}))")
 
 
+# limit: Queries: sorts and temporary tables
+# limit: Queries: what all running queries spill
 def test_spill_answers_a_sort_beyond_memory_and_refuses_one_beyond_the_budget():
     with Server(env={"WEIR_LIMITS_QUERY_MEMORY": "64MiB", "WEIR_LIMITS_QUERY_SPILL": "200MiB"}) as server:
         assert server.sql(SORT.format(70_000)) == [[70_000, 70_000]]
@@ -17,6 +19,7 @@ def test_spill_answers_a_sort_beyond_memory_and_refuses_one_beyond_the_budget():
         assert server.sql("SELECT 1") == [[1]] and server.metric("weir_query_spill_bytes") == 0
 
 
+# limit: Queries: numbers of one percentile
 def test_spill_holds_the_numbers_of_an_exact_percentile():
     median = "SELECT median(value), count(*) FROM generate_series({}, 1, -1)"
     with Server(env={"WEIR_LIMITS_QUERY_MEMORY": "64MiB", "WEIR_LIMITS_QUERY_SPILL": "16MiB"}) as server:
@@ -26,6 +29,7 @@ def test_spill_holds_the_numbers_of_an_exact_percentile():
         assert status == 413 and b"limits.query_spill allows 16MiB" in answer, answer
 
 
+# limit: Queries: groups of a query
 def test_spill_holds_the_groups_that_a_scan_has_no_memory_for():
     with Server(env={"WEIR_LIMITS_QUERY_MEMORY": "64MiB"}) as server:
         server.sql("CREATE STREAM s (id TEXT) PARTITIONS 1")

@@ -56,9 +56,8 @@ def test_types_decide_conversions_and_doubts_warn() -> None:
             answer = answer_of(server, f"SELECT {item} FROM s")
             assert answer["rows"] == [[want]] and "warnings" not in answer, (item, answer)
             assert answer["columns"][0]["name"] in (item, "user + 1"), answer
-        answer = answer_of(server, "SELECT now() - now() < 3600")
-        assert answer["rows"] == [[1]] and "milliseconds" in answer["warnings"][0], answer
         for item, why in [("20 < x < 30", b"a < b AND b < c"), ("a::time > 5", b"do not compare"),
+                          ("now() - now() < 3600", b"give it a unit"),
                           ("(SELECT value FROM json_each(j, '$.tags'))", b"several rows")]:
             status, _, body = server.sql_answer(f"SELECT {item} FROM s")
             assert status == 400 and why in body, (item, body)

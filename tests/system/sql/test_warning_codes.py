@@ -27,6 +27,7 @@ def test_warning_codes_reach_http_clients():
         assert codes_of(server, "INSERT INTO s VALUES ('a', 1, now()), ('a', 2, now())") == ["notice.duplicates"]
         assert codes_of(server, "SELECT 1") == []
         assert codes_of(server, "DESCRIBE SELECT 1 < 2 < 3") == ["doubt.misleading_syntax"]
+        server.sql("INSERT INTO s VALUES ('5', 3, now())")  # without any number, the sum is refused
         assert codes_of(server, "SELECT sum(id) FROM s") == ["doubt.unreadable_value"]
         growing = "CREATE MATERIALIZED VIEW v AS SELECT id, count(*) AS n FROM s WHERE ts < now() - 1d GROUP BY id"
         assert "cost.unbounded_growth" in codes_of(server, growing)
@@ -40,10 +41,10 @@ def test_warning_codes_reach_postgres_clients_with_each_notice():
         session.add_notice_handler(lambda notice: codes.append(notice.source_function))
         differs = "notice.postgres_difference"
         for statement, expected in (
-                ("CREATE TABLE t (id bigint PRIMARY KEY, name text, at timestamptz)", {differs}),
-                ("CREATE INDEX ON t (name)", {differs}),
+                ("CREATE TABLE t (id bigint, name text)", {differs}),
+                ("CREATE TABLE u (id bigint PRIMARY KEY, name text); CREATE INDEX ON u (lower(name))", {differs}),
                 ("COMMIT", set()),
-                ("BEGIN; CREATE STREAM s (n INTEGER); ROLLBACK", {differs})):
+                ("BEGIN; CREATE STREAM s (n INTEGER); COMMIT", {differs})):
             codes.clear()
             session.execute(statement)
             assert codes and set(codes) - {"notice.outcome"} == expected, (statement, codes)

@@ -41,7 +41,8 @@ def result(server: Any, secret: str, query: str) -> Any:
 
 
 def wait_until_live(server: Any) -> None:
-    wait_for(lambda: not sql(server, "SELECT 1 FROM sys.views WHERE state <> 'live'"), "the builds")
+    builds = "SELECT 1 FROM sys.views WHERE state <> 'live' OR replacement_progress IS NOT NULL"
+    wait_for(lambda: not sql(server, builds), "the builds")
 
 
 def relations(kind: str, near: str = "", far: str = "") -> list[str]:

@@ -7,6 +7,8 @@ import ctypes
 import mmap
 import os
 import tempfile
+import time
+from collections.abc import Callable
 
 from support import harness
 
@@ -42,6 +44,20 @@ int clock_gettime(clockid_t clock, struct timespec* out) {
     return failed;
 }
 """
+
+
+def seconds_until(condition: Callable[[], object], what: str, begun: float) -> float:
+    """By the clock of the hurried servers. `begun` is a time.monotonic() since which no wait has hurried them.
+
+    A busy machine only makes the result larger, so a test can assert that something does not happen too early.
+    """
+    skip, skipped = harness.ON_LONG_WAIT, []
+    harness.ON_LONG_WAIT = skip and (lambda: skipped.append(skip()))
+    try:
+        harness.wait_for(condition, what, 5 * harness.PATIENCE)
+    finally:
+        harness.ON_LONG_WAIT = skip
+    return time.monotonic() - begun + len(skipped)
 
 
 def hurry() -> None:

@@ -66,3 +66,29 @@ def with_present_limits(page: str) -> str:
             lines[number] = "|".join(cells)
     assert not rows, f"{CONSTANTS.name}: limits.md has no rows that begin with {list(rows)}"
     return "\n".join(lines)
+
+
+def named_limits() -> list[str]:
+    """What the comments `limit: SECTION: ROW` of all tests name."""
+    files = [path for folder, suffix in (("tests/system", "py"), ("tests/unit", "cc"), ("web-ui/test", "mjs"))
+             for path in Path(ROOT, folder).rglob(f"*[._]test.{suffix}" if suffix != "py" else "test_*.py")]
+    return [name for path in files for name in re.findall(r"^ *(?:#|//) limit: (.+)$", path.read_text(), re.M)]
+
+
+def faults_of_names(page: str, names: list[str]) -> list[str]:
+    """A name is a row's first cell without its links, or a beginning that no other row of the section has."""
+    rows, faults, section, has_limits = [], [], "", False
+    for line in page.split("\n"):
+        section = line.removeprefix("## ") if line.startswith("## ") else section
+        if line.startswith("| what |"):
+            has_limits = line.startswith("| what | limit |")
+        elif line.startswith("| ") and has_limits:
+            rows.append(f"{section}: " + re.sub(r"\[([^]]*)\]\([^)]*\)", r"\1", line.split("|")[1].strip()))
+    untested = dict.fromkeys(rows)
+    for name in names:
+        found = [name] if name in rows else [row for row in rows if row.startswith(name)]
+        if len(found) == 1:
+            untested.pop(found[0], None)
+        else:
+            faults.append(f"a test names the limit '{name}', but {len(found)} rows of limits.md begin so")
+    return faults + [f"no test has the comment 'limit: {row}'" for row in untested]

@@ -445,6 +445,9 @@ def missing_settings(kind):
     with kind(words=words + ([] if kind.is_mariadb else ["--gtid-mode=OFF"])) as database, \
             Server(env=settings(database.folder, db=(database.url("/shop"), "secret"),
                                 wrong=(database.url(), "another"),
+                                # This is the same server, under a name that does not count as loopback.
+                                remote=(database.url().replace("127.0.0.1", "127.1"), "secret"),
+                                trusted=(database.url("?tls=false").replace("127.0.0.1", "127.1"), "secret"),
                                 checked=(database.url("?tls=true"), "secret"))) as server:
         database.rows("CREATE DATABASE shop; CREATE TABLE shop.a (id int PRIMARY KEY);"
                       "REVOKE ALL PRIVILEGES, GRANT OPTION FROM weir")
@@ -454,6 +457,8 @@ def missing_settings(kind):
                  "GRANT SELECT ON `shop`.* TO 'weir'@'%'"]
         assert code != 0 and all(cure in said for cure in cures), said
         assert ("gtid_mode is OFF" in said) != database.is_mariadb, said
+        assert "binlog_format = ROW" in tested("trusted")[1]
+        assert ("would travel in clear text" in tested("remote")[1]) == database.is_mariadb  # MySQL makes a certificate
         t = Shop(database, server)
         t.is_refused("CREATE SOURCE $ FROM db('a') INTO a", "binlog_format = ROW")
         modes = ["enforce_gtid_consistency = ON", "gtid_mode = OFF_PERMISSIVE", "gtid_mode = ON_PERMISSIVE",

@@ -15,9 +15,11 @@ import json
 import os
 import shutil
 import signal
+import sqlite3
 import subprocess
 import tempfile
 import threading
+from typing import Any
 
 from support import harness
 from support.databases import Postgres, user_of
@@ -63,6 +65,13 @@ def becomes(read, want, what):
             seen[:] = [repr(error)]
         return seen[0] == want or threading.Event().wait(0.1)
     assert becomes_true(is_there, PATIENCE), f"{what}: {str(seen[0])[-600:]}, not {str(want)[-600:]}"
+
+
+def held_rows(server):
+    """Returns the number of rows that KEEP has removed, and that a sink has yet to write."""
+    path = glob.glob(server.data + "/**/view.db", recursive=True)[0]
+    with contextlib.closing(sqlite3.connect(f"file:{path}?mode=ro", uri=True)) as database:
+        return database.execute("SELECT coalesce(sum(rows), 0) FROM _held_rows").fetchone()[0]
 
 
 def iceberg_table(folder):
@@ -272,7 +281,10 @@ class Receiver(Target):
     notes = Redis.notes
 
     def counts(self):
-        """As the manual tells a receiver to."""
+        return {key: row["events"] for key, row in self.rows_by("g").items()}
+
+    def rows_by(self, column: str) -> dict[Any, Any]:
+        """The rows of a view or table with this key, kept as the manual tells a receiver to."""
         rows, newest = {}, [0]
         for headers, body in list(self.messages):
             this = [int(part) for part in headers.get("weir-pass", "-").split("-") if part]
@@ -280,10 +292,10 @@ class Receiver(Target):
                 continue
             newest = this
             for change in json.loads(body):
-                rows[change["key"]["g"]] = (this, change["row"])
+                rows[change["key"][column]] = (this, change["row"])
             if "weir-pass-complete" in headers:
                 rows = {key: row for key, row in rows.items() if row[0] == this}
-        return {key: row["events"] for key, (_, row) in rows.items() if row}
+        return {key: row for key, (_, row) in rows.items() if row}
 
 
 class Folder(Target):

@@ -17,6 +17,7 @@ MINUTES = "SELECT window_start, count(*) AS n FROM TUMBLE({}, 1m) GROUP BY 1"
 def send(server, stream, *events):
     status, answer = server.post(stream, "\n".join(one if isinstance(one, str) else json.dumps(one) for one in events))
     assert status == 200 and answer["accepted"] == len(events), answer
+    return answer["applied_index"]
 
 
 def create(server, kind, name, select):
@@ -97,8 +98,8 @@ def test_event_order_a_fast_clock_makes_no_event_late():
         for stream, read in ("declared", "declared"), ("undeclared", "undeclared"), ("untimed", "timed"):
             send(server, stream, {"timestamp": now - MINUTE})
             create(server, "MATERIALIZED VIEW", f"of_{stream}", MINUTES.format(read) + " LATENESS 5m")
-            send(server, stream, {"timestamp": now + 59 * MINUTE}, {"timestamp": now})
-            assert server.sql(f"SELECT sum(n) FROM of_{stream}") == [[3]], stream
+            sent = send(server, stream, {"timestamp": now + 59 * MINUTE}, {"timestamp": now})
+            assert server.sql(f"SELECT sum(n) FROM of_{stream}", min_index=sent) == [[3]], stream
 
 
 def test_event_order_an_event_without_a_time_makes_no_import_late():
@@ -144,8 +145,8 @@ def test_event_order_arrival_moves_the_watermark_only_while_no_event_has_a_time(
             create(server, "MATERIALIZED VIEW", f"of_{stream}", MINUTES.format(stream) + " LATENESS 0s")
         send(server, "kept", {"ts": "the header"}, {"ts": PAST})
         for line in str(PAST), "a stack trace", str(PAST):
-            send(server, "lines", {"line": line})
-        [[arrival]] = server.sql("SELECT epoch_ms(_append_time) FROM timeless")
+            sent = send(server, "lines", {"line": line})
+        [[arrival]] = server.sql("SELECT epoch_ms(_append_time) FROM timeless", min_index=sent)
         assert server.sql("SELECT view, epoch_ms(watermark) FROM sys.watermarks ORDER BY 1") == [
             ["of_kept", PAST], ["of_lines", PAST], ["of_timeless", arrival]]
 

@@ -1,8 +1,8 @@
 """Joins of two streams against a computation in Python."""
-import json
 import random
 
 from support.harness import Server, problem, wait_for
+from support.row_views import send
 from support.three_nodes import Cluster
 
 START, DELAY, LATENESS = 1_711_497_600_000, 1000, 20_000
@@ -30,10 +30,6 @@ def random_events(seed, count=200):
         return [{"id": i, "k": key(rng.randrange(8)) if rng.random() < 0.9 else None,
                  "ts": START + 1000 * (i - rng.choice((0, rng.randrange(30))))} for i in range(count)]
     return {"orders": stream(int), "payments": stream(str) + [{"id": count, "k": None, "ts": START + 3_600_000}]}
-
-
-def send(server, stream, events):
-    assert not events or server.post(stream, "\n".join(map(json.dumps, events)))[0] == 200
 
 
 def check_joins(ask, events, suffix=""):

@@ -72,6 +72,59 @@ def test_a_view_lists_the_events_that_it_cannot_read_and_warns_its_readers() -> 
         assert server.sql("SELECT * FROM sys.omissions") == []
 
 
+def test_a_delete_does_not_decide_by_a_flow_that_has_left_an_event_out() -> None:
+    with Server() as server:
+        server.sql(SALES)
+        server.sql("CREATE TABLE kinds (kind TEXT PRIMARY KEY)")
+        server.sql("INSERT INTO kinds VALUES ('sale'), ('note')")
+        create(server, "sold", f"SELECT kind, sum({AMOUNT}) AS n FROM sales GROUP BY kind")
+        send(server, "sales", [{"id": 1, "kind": "sale", "amount": "1,200", "ts": START}])
+        unsold = "DELETE FROM kinds WHERE kind NOT IN (SELECT kind FROM sold WHERE n > 0)"
+        for clause in "", " KEEP HISTORY":
+            status, _, body = server.sql_answer(unsold + clause)
+            assert status == 409 and NOT_A_NUMBER.encode() in body and b"ALLOW STALE" in body, body
+        assert server.sql("SELECT count(*) FROM kinds") == [[2]]
+        server.sql(unsold + " ALLOW STALE")
+        assert server.sql("SELECT count(*) FROM kinds") == [[0]]
+
+
+def test_a_flow_that_has_left_an_event_out_is_incomplete() -> None:
+    with Server() as server:
+        server.sql(SALES)
+        server.sql("CREATE TABLE invoices (id INTEGER PRIMARY KEY, n INTEGER)")
+        create(server, "total", f"SELECT sum({AMOUNT}) AS n FROM sales")
+        create(server, "reader", "SELECT n FROM total")
+        send(server, "sales", [{"amount": amount, "ts": START} for amount in ("5", "1,200")])
+        assert server.sql("SELECT name, cause FROM sys.health WHERE health = 'incomplete' ORDER BY 1") == [
+            ["reader", "total"], ["total", "total"]]
+        answer = json.loads(server.sql_answer("SELECT n FROM reader")[2])
+        assert (answer["rows"], answer["health"]) == ([[5]], "incomplete")
+        assert server.sql_answer("SELECT n FROM reader", require_current=True)[0] == 409
+        for change in "INSERT INTO invoices SELECT 1, n FROM reader", "UPDATE invoices SET n = (SELECT n FROM total)":
+            status, _, body = server.sql_answer(change)
+            assert status == 409 and NOT_A_NUMBER.encode() in body, body
+            assert server.sql(change + " ALLOW STALE") == [[1]]
+        server.sql("ALTER MATERIALIZED VIEW total ACCEPT OMISSIONS")
+        assert server.sql("SELECT n FROM reader", require_current=True) == [[5]]
+
+
+def test_only_the_customer_of_a_left_out_event_learns_of_it() -> None:
+    with Server() as server:
+        server.sql("CREATE STREAM bills (org INTEGER, amount TEXT) PARTITIONS 2 PER CUSTOMER (org)")
+        create(server, "total", f"SELECT org, sum({AMOUNT}) AS n FROM bills GROUP BY org")
+        send(server, "bills", [{"org": 7, "amount": "5"}, {"org": 8, "amount": "6"}, {"org": 8, "amount": "1,200"}])
+
+        def ask(options: str) -> tuple[int, Any]:
+            status, _, body = server.request("POST", "/v1/sql?customer=" + options, "SELECT n FROM total")
+            assert b"sys.omissions" not in body, body
+            return status, json.loads(body)
+        status, answer = ask("7&require_current=true")
+        assert (status, answer["rows"], answer.get("warnings")) == (200, [[5]], None)
+        status, answer = ask("8")
+        assert (status, answer["rows"], answer["health"]) == (200, [[6]], "incomplete")
+        assert ask("8&require_current=true")[0] == 409
+
+
 def test_a_view_over_a_table_warns_until_the_row_is_corrected() -> None:
     with Server() as server:
         server.sql("CREATE TABLE t (id INTEGER PRIMARY KEY, amount TEXT)")

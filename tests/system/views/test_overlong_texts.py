@@ -17,6 +17,7 @@ def incomplete(server):
             if b"some texts are too long" in server.sql_answer(f"SELECT v FROM {name}")[2]}
 
 
+# limit: Views: texts of a row
 def test_overlong_texts_make_a_view_incomplete():
     with Server() as server:
         server.sql("CREATE STREAM notes (ts TIMESTAMP, body TEXT, short TEXT, EVENT TIME ts) PARTITIONS 1")

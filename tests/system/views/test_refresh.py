@@ -60,6 +60,7 @@ def test_refresh_runs_only_after_a_change_or_for_the_clock():
         check_doctor(server)
 
 
+# limit: Views: time of a refresh
 def test_refresh_that_fails_keeps_the_rows_and_says_so():
     with Server(env={"WEIR_ALERTS_EVERY": "200ms"}) as server:
         server.sql(TABLE)

@@ -4,7 +4,8 @@ import random
 from support.harness import Server, wait_for
 from support.row_steps import warnings_of
 from support.row_views import START, create, refusal, send
-from support.targets import Receiver, becomes, settings
+from support.statements import settled
+from support.targets import Receiver, becomes, held_rows, settings
 from support.three_nodes import Cluster
 
 MINUTE, HOUR = 60_000, 3_600_000
@@ -125,11 +126,12 @@ def test_rollups_remove_old_groups_which_sinks_keep():
         becomes(hook.counts, {1: 1, 2: 1, 3: 1, 4: 1}, "KEEP is no deletion")
         server.sql("DELETE FROM v WHERE g = 2")
         becomes(hook.counts, {1: 1, 3: 1, 4: 1}, "DELETE is one")
+        wait_for(lambda: held_rows(server) == 0, "the sink has logged that it has the removed group")
         server.stop()
         hook.messages.clear()
         server.start()
         becomes(lambda: {said["weir-kept-before"] for said, _ in list(hook.messages) if "weir-pass-complete" in said},
-                {str(START + HOUR)}, "a pass leaves the removed groups in the target")
+                {str(START + 1)}, "a pass leaves the removed groups in the target")
 
 
 def test_rollups_remove_groups_while_the_stream_is_quiet():
@@ -183,6 +185,7 @@ def test_rollups_follow_a_rebuilt_source_and_are_replaced_only_from_retained():
             assert "FROM RETAINED" in refusal(server, statement)[0]
         wait_until_removed(server, START + 30 * MINUTE)
         server.sql(f"CREATE OR REPLACE MATERIALIZED VIEW hours AS {COUNTS} KEEP 9d FROM RETAINED")
+        settled(server)
         assert server.sql("SELECT sum(events) FROM hours") == server.sql("SELECT sum(events) FROM minutes")
 
 

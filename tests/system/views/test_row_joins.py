@@ -179,6 +179,7 @@ def test_row_joins_with_a_low_limit_have_the_rows_of_all_other_keys():
         assert {(True, True), (True, False)} <= seen
 
 
+# limit: Derived streams and tables: pairs of one join key that has
 def test_row_joins_count_the_pairs_that_pass_and_advise_a_limit():
     select = "SELECT x.k, count(*) AS n FROM t x JOIN t y ON y.k = x.k AND y.id <> x.id GROUP BY 1"
     with Server() as server:

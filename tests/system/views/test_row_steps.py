@@ -141,6 +141,7 @@ def test_row_steps_create_warns_of_expensive_changes_and_sys_views_counts_them()
         assert "expensive changes: " in str(server.sql("EXPLAIN VIEW ranks"))
 
 
+# limit: Derived streams and tables: the results of those functions
 def test_row_steps_a_view_stops_at_its_limits():
     with Server() as server:
         server.sql("CREATE TABLE t (id INTEGER PRIMARY KEY, note TEXT, j JSON)")

@@ -128,7 +128,9 @@ def test_stale_a_value_that_a_mirror_cannot_hold_warns_the_readers_of_its_column
             stale_error(server, query, require_current=True)
         assert answer_of(server, "SELECT count(*) FROM s_a") == ([[2]], [])
         server.sql("CREATE STREAM visits (id INTEGER)")
-        server.sql("DELETE FROM visits WHERE id IN (SELECT id FROM s_a WHERE f > 0)")
+        stale_error(server, "DELETE FROM visits WHERE id NOT IN (SELECT id FROM s_a WHERE f > 0)")
+        server.sql("DELETE FROM visits WHERE id NOT IN (SELECT id FROM s_a WHERE f > 0) ALLOW STALE")
+        server.sql("DELETE FROM visits WHERE id NOT IN (SELECT id FROM s_a)")
         server.sql("PAUSE SOURCE s")
         assert "is paused" in str(answer_of(server, "SELECT f FROM total")[1])
         server.sql("RESUME SOURCE s")
@@ -169,6 +171,7 @@ def test_stale_a_verification_of_a_source_fails_if_rows_were_unchecked():
         assert server.sql("SELECT state FROM sys.source_verifications") == [["unchecked"]]
 
 
+# limit: Derived streams and tables: rows that `json_each` makes of one row
 def test_stale_one_row_with_too_many_elements_stops_no_view():
     def send(*rows):
         assert server.post("s", "\n".join(json.dumps({"id": n, "items": items}) for n, items in rows))[0] == 200

@@ -8,6 +8,7 @@ import pytest
 from support.harness import Server, problem, wait_for
 from support.keys import Client, keys_variable
 from support.listeners import Tail
+from support.row_views import send
 from support.targets import Receiver, settings
 from support.three_nodes import Cluster
 
@@ -37,10 +38,6 @@ FLOWS = {"united": UNITED, "framed": FRAMED.replace("BY_TIME", "ts").replace("AN
 def create(server, name, select, kind="STREAM"):
     server.sql(f"CREATE {kind} {name} AS {select}")
     wait_for(lambda: server.sql(f"SELECT state FROM sys.views WHERE name = '{name}'") == [["live"]], "it is live")
-
-
-def send(server, stream, events):
-    assert not events or server.post(stream, "\n".join(map(json.dumps, events)))[0] == 200
 
 
 def check_doctor(server):

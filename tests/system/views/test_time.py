@@ -99,13 +99,13 @@ def test_time_a_view_is_built_in_the_background_and_a_restart_goes_on():
         server.start()
         if server.sql("SELECT count(*) FROM sys.views") == [[0]]:
             server.sql(f"CREATE MATERIALIZED VIEW v AS {MINUTES} LATENESS 1h")      # the kill came before its entry
-        server.post("s", '{"id":"more","ts":1767225600000}')
+        _, more = server.post("s", '{"id":"more","ts":1767225600000}')
         wait_live(server, "v")
-        assert server.sql("SELECT sum(n) FROM v") == [[count + 1]]
+        assert server.sql("SELECT sum(n) FROM v", min_index=more["applied_index"]) == [[count + 1]]
         server.sql(f"CREATE MATERIALIZED VIEW w AS {MINUTES} LATENESS 1h FROM NOW")
         assert server.sql("SELECT state, seen FROM sys.views WHERE name = 'w'") == [["live", 0]]
-        server.post("s", '{"id":"more2","ts":1767225600000}')
-        assert server.sql("SELECT sum(n) FROM w") == [[1]]
+        _, more = server.post("s", '{"id":"more2","ts":1767225600000}')
+        assert server.sql("SELECT sum(n) FROM w", min_index=more["applied_index"]) == [[1]]
 
 
 @pytest.mark.slow

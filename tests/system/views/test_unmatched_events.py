@@ -171,8 +171,9 @@ def test_delete_reaches_kept_and_resent_events() -> None:
         order(server, (1, 1), (2, 1), (4, 1), (8, 1))
         create(server, "behind", "SELECT name, count(*) AS n FROM named GROUP BY 1")
         for name in "named", "behind":
-            note = server.sql(f"DELETE FROM {name} WHERE name = 'c1' CASCADE")[0][3]
-            assert "4 events without a partner, which named can still join. Delete them from orders" in note
+            server.sql(f"DELETE FROM {name} WHERE name = 'c1' CASCADE")
+        for clause in "CASCADE", "CASCADE ALLOW STALE":
+            assert "First run DELETE FROM orders" in refusal(server, f"DELETE FROM named WHERE id = 2 {clause}")
         server.sql("DROP MATERIALIZED VIEW behind")
         server.sql("DELETE FROM orders WHERE id = 1 REBUILD")
         server.sql("DELETE FROM orders WHERE who = 'person-2-q7' CASCADE")
@@ -228,6 +229,7 @@ def test_an_expired_event_is_given_up(tmp_path: Path) -> None:
         check(server, [], 0)
 
 
+# limit: Derived streams and tables: events without a partner
 @pytest.mark.costly
 def test_a_flow_keeps_its_newest_hundred_thousand_events() -> None:
     with Server() as server:

@@ -10,6 +10,11 @@ from fractions import Fraction
 from support.harness import Server, example_lines, wait_for, wait_live
 
 
+def wait_applied(server):
+    """A query waits only one second by itself."""
+    wait_for(lambda: "x-behind" not in server.sql_answer("SELECT 1")[1], "apply")
+
+
 def test_view_distinct_first_last_and_having_equal_a_recomputation():
     """The table of a view is what its stream's rows come to, however they were sent, also over kill -9."""
     view = ("CREATE MATERIALIZED VIEW wide AS SELECT window_start, status, count(*) AS n, count(DISTINCT user_id) AS users, "
@@ -43,6 +48,7 @@ def test_view_distinct_first_last_and_having_equal_a_recomputation():
                     kills -= 1
                     server.kill()
                     server.start()
+            wait_applied(server)
             wanted = recomputed(server)
             assert len(wanted) > 50
             assert sorted(server.sql("SELECT * FROM wide", max_rows=1000000)) == wanted
@@ -177,6 +183,7 @@ def test_view_emit_final_agrees_with_emit_changes_on_the_example():
                        f"FROM TUMBLE(access, 10m) GROUP BY window_start, status LATENESS 7d EMIT {emit}")
         for i in range(0, len(lines), 700):
             server.post("access", b"\n".join(lines[i:i + 700]))
+        wait_applied(server)
         # One snapshot: both views, and the least watermark.
         final, changes, total = server.sql(
             "WITH least AS (SELECT min(coalesce(epoch_ms(watermark), -1)) AS w FROM sys.watermarks WHERE view = 'f') "
@@ -249,6 +256,7 @@ def test_view_expressions_give_what_the_same_query_gives():
             server.sql("DROP MATERIALIZED VIEW v")
         server.sql("CREATE MATERIALIZED VIEW v AS SELECT window_start, date(p->>'$.when') AS x, count(*) AS n FROM TUMBLE(s, 1d) GROUP BY window_start, date(p->>'$.when')")
         wait_for(lambda: server.sql("SELECT x, n FROM v ORDER BY 1") == [[None, 4], ["2000-01-01", 1], ["2024-02-03", 1]], "'now' in an event is no time")
+        server.post("s", '{"ts": "2024-01-01T23:40:00Z", "when": "7"}')  # without any number, the sum is refused
         server.sql("CREATE MATERIALIZED VIEW sums AS SELECT window_start, p->>'$.when' AS x, sum(p->>'$.when') AS n FROM TUMBLE(s, 1d) GROUP BY window_start, x")
         wanted = server.sql("SELECT p->>'$.when' AS x, sum(p->>'$.when'), typeof(sum(p->>'$.when')) FROM s GROUP BY 1 ORDER BY 1")
         wait_for(lambda: server.sql("SELECT x, n, typeof(n) FROM sums ORDER BY 1") == wanted, f"sums of text as in a query: {wanted}")
@@ -318,6 +326,7 @@ def test_view_sums_of_reals_equal_the_querys_to_the_last_bit():
         rng.shuffle(events)
         for at in range(0, len(events), 500):
             server.post("s", "\n".join(events[at:at + 500]))
+        wait_applied(server)
         view = server.sql("SELECT k, total, mean FROM v ORDER BY k")
         assert view == [[k, float(sum(map(Fraction, x))), float(sum(map(Fraction, x)) / len(x))] for k, x in numbers.items()], view
         assert "groups them as it reads" in str(server.sql("EXPLAIN SELECT k, sum(x), avg(x) FROM s GROUP BY k"))

@@ -1,11 +1,12 @@
-"""Readers of a flow that may have wrong values get a warning, and its health stays `current`."""
+"""Readers of a flow that may have wrong values get a warning, or an error if they require current rows."""
 import json
 
 from support.harness import Server, wait_for
+from support.statements import settled
 
 
 def warnings_of(server, name):
-    status, _, answer = server.sql_answer(f"SELECT * FROM {name}", require_current=True)
+    status, _, answer = server.sql_answer(f"SELECT * FROM {name}")
     assert status == 200, answer
     return " ".join(json.loads(answer).get("warnings", []))
 
@@ -22,6 +23,7 @@ def test_wrong_results_warn_after_a_restart_and_until_the_cure():
         server.sql(days.format("earlier", ""))  # A replay does not build this one from the events.
         server.sql("INSERT INTO s (ts, zone) VALUES ('2024-01-01', 'Nowhere'), ('2024-01-01', 'Asia/Tokyo')")
         server.sql(days.format("days", ""))
+        settled(server)
         for stop in (server.kill, server.stop):
             stop()
             server.start()
@@ -29,6 +31,7 @@ def test_wrong_results_warn_after_a_restart_and_until_the_cure():
             assert "large may have wrong values" in warnings_of(server, "above")
             assert "unknown time zone" in warnings_of(server, "days")
             assert "unknown time zone" in warnings_of(server, "earlier")
+            assert server.sql_answer("SELECT * FROM above", require_current=True)[0] == 409
             assert warnings_of(server, "s") == warnings_of(server, "known") == ""
         server.sql("DELETE FROM s WHERE zone = 'Nowhere' KEEP RESULTS")
         server.sql(large + " FROM RETAINED SEMANTICS 8")

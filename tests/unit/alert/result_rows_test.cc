@@ -2,7 +2,9 @@
 
 #include <catch2/catch_test_macros.hpp>
 
+#include <algorithm>
 #include <atomic>
+#include <cstddef>
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -60,6 +62,21 @@ TEST_CASE("EACH reports a missing column and a result that was cut") {
               .detail.starts_with("EACH names hots, but the query's columns are host, ts"));
     const auto found = findings_of({{"host"}, true}, {host_named("a")}, true);
     CHECK((found.value().size() == 2 && found.value()[1].object.empty()));
+}
+
+// limit: Alerts: rows in a message
+// limit: Alerts: a text in such a row
+TEST_CASE("a message has ten rows at most, and 200 bytes of each text") {
+    const auto rows_of = [](std::size_t count, const std::string& host) {
+        return findings_of({}, std::vector(count, host_named(host))).value().at(0).rows;
+    };
+    const auto count_of = [](const std::string& rows) { return std::ranges::count(rows, '{'); };
+    CHECK(count_of(rows_of(10, "a")) == 10);
+    CHECK(count_of(rows_of(1000, "a")) == 10);
+    const std::string longest(200, 'x');
+    CHECK(rows_of(1, longest).find(longest + '"') != std::string::npos);
+    CHECK(rows_of(1, std::string(100'000, 'x')).size() < 260);
+    CHECK((count_of(rows_of(10, longest)) == 8 && rows_of(10, longest).size() <= 2048));
 }
 
 }  // namespace

@@ -98,6 +98,8 @@ TEST_CASE("a silence delays the first message, and nobody hears of what resolves
     CHECK(says(state.outbox[2], "\"object\":\"a\",\"state\":\"firing\""));
 }
 
+// limit: Alerts: objects of one built-in alert
+// limit: Alerts: undelivered messages
 TEST_CASE("objects and undelivered messages are limited") {
     State state;
     std::vector<Finding> many;
@@ -194,6 +196,7 @@ TEST_CASE("groups that fail one after the other, or flap, become a storm too") {
     CHECK((sent.size() == 2 && says(sent[0], "New: h0; h0;") && says(sent[1], R"("state":"resolved","since")")));
 }
 
+// limit: Alerts: groups of an alert
 TEST_CASE("an alert says when it has too many groups, and its state fits into the log") {
     State state;
     std::vector<Finding> many = hosts(0, 1005);

@@ -2,7 +2,10 @@
 
 #include "bench.h"
 
+#include <array>
 #include <cstddef>
+#include <string>
+#include <utility>
 
 namespace weir::apply {
 namespace {
@@ -35,6 +38,39 @@ TEST_CASE("activity: the oldest rows of a kind go, and those of other kinds stay
     b.settle();
     CHECK(b.rows("SELECT count(*) FROM _audit") == std::to_string(kept + 1));
     CHECK(b.rows("SELECT min(time) FROM _audit WHERE action = 'save_query'") == "5");
+}
+
+// limit: Audit and usage: changes by admins in
+// limit: Audit and usage: changes by other keys
+// limit: Audit and usage: refusals
+// limit: Audit and usage: reads
+// limit: Audit and usage: rows of `sys.usage`
+TEST_CASE("activity: each kind of row, and the usage, keep their newest rows", "[large]") {
+    Bench b;
+    std::uint64_t number = 0;
+    const auto add = [&](log::ActivityRows section) {
+        section.number = ++number;
+        REQUIRE(b.add({section}));
+        b.settle();
+    };
+    for (std::size_t kind = 0; kind < audit_kinds; ++kind) {
+        const std::int64_t kept = std::array<std::int64_t, audit_kinds>{20'000, 20'000, 50'000, 100'000}.at(kind);
+        const std::string action = std::to_string(kind);
+        std::int64_t time_ms = 0;
+        for (const std::int64_t end : {kept, kept + 5000}) {
+            log::ActivityRows section{"n1", 1, 0, {}, {}};
+            for (; time_ms < end; ++time_ms)
+                section.audit.push_back({static_cast<AuditKind>(kind), time_ms, action});
+            add(std::move(section));
+            CHECK(b.rows(concat("SELECT count(*), min(time) FROM _audit WHERE action = '", action, "'")) ==
+                  concat(kept, "|", end - kept));
+        }
+    }
+    log::ActivityRows section{"n1", 1, 0, {}, {}};
+    for (std::int64_t key = 0; key < usage_rows_kept + 5000; ++key)
+        section.usage.push_back({std::to_string(key), {}});
+    add(std::move(section));
+    CHECK(b.rows("SELECT count(*), min(CAST(key AS INTEGER)) FROM _usage") == concat(usage_rows_kept, "|5000"));
 }
 
 }  // namespace

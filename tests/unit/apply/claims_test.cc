@@ -32,6 +32,7 @@ Claim claim_of(const char* name, std::uint16_t shard, std::uint64_t epoch) {
 
 }  // namespace
 
+// limit: Connectors: reserved names
 TEST_CASE("masked names: an empty list ends a reservation, and the oldest makes room for a new one") {
     ObjectMap objects;
     const auto reserve = [&objects](const std::string& name, std::int64_t time_ms) {

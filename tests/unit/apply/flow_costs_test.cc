@@ -99,4 +99,19 @@ TEST_CASE("flow costs: light flows read the CPU clock at most twenty times a sec
     CHECK(b.readings <= 20);
 }
 
+TEST_CASE("flow costs: the pages of a large commit outlast a small one, and then fade") {
+    CostsBench b;
+    const auto commit = [&b](std::uint64_t missed_pages) {
+        b.apply(10, 100);
+        b.costs.note_cache_misses(costly_stream, missed_pages);
+        return b.published().scattered_ns;
+    };
+    CHECK(commit(0) == 0);
+    const double large_ns = commit(100'000);
+    CHECK((large_ns == 2e9 && commit(10) > large_ns / 2));
+    for (int i = 0; i < 30; ++i)
+        (void)commit(0);
+    CHECK(commit(0) < large_ns / 100);
+}
+
 }  // namespace weir::apply

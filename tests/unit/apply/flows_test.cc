@@ -1,7 +1,7 @@
 // Derived streams, tables and joins: what depends on the place in the log. tests/system/views/test_flows.py has the
 // rest.
+#include "definitions/table_key.h"
 #include "planner/flow_plan.h"
-#include "planner/table_key.h"
 #include "sql/statement.h"
 #include "unit/apply/bench.h"
 

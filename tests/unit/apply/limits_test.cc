@@ -27,6 +27,7 @@ ViewTables tables_of(const Bench& b, ObjectId view) {
 
 }  // namespace
 
+// limit: Views: open groups or sessions
 TEST_CASE(
     "rule: a derived row is the log's alone: at a limit windows close at the same entry, live, in a replay and in a "
     "build",

@@ -2,6 +2,7 @@
 
 #include "base/limits.h"
 #include "bench.h"
+#include "definitions/undo_step.h"
 
 #include <catch2/generators/catch_generators.hpp>
 
@@ -123,6 +124,8 @@ TEST_CASE("every kind fits the table, and a kind or member of a newer format wai
     CHECK(refusal({"SELECT 1", "", ""}, Format::v10).starts_with("a saved query needs data format 11"));
 }
 
+// limit: Definitions: saved queries
+// limit: Definitions: SQL of all saved queries
 TEST_CASE("saved queries are bounded in number and in bytes, before and after a restart") {
     Bench b;
     for (std::size_t i = 0; i < limits::saved_queries_max; ++i)
@@ -147,6 +150,56 @@ TEST_CASE("saved queries are bounded in number and in bytes, before and after a 
     REQUIRE(b.add({log::ObjectPut{"query", "q999", {large, ""}}}, true).has_value());
     b.settle();
     CHECK(b.answers.back().has_value());
+}
+
+// limit: Definitions: streams
+TEST_CASE("the number of streams is limited, and one key can create a quarter of them", "[large]") {
+    Bench b;
+    REQUIRE(b.add({log::RaiseFormat{format_newest}}));
+    std::size_t made = 0;
+    const auto create_until = [&](std::size_t count, const std::string& owner) {
+        for (; made < count; ++made)
+            REQUIRE(b.add({log::CatalogPut{log::ObjectKind::stream, concat("s", made), "", 0, owner}}, true));
+        b.settle();
+        CHECK(b.answers.back().has_value());
+        REQUIRE(b.add({log::CatalogPut{log::ObjectKind::stream, "more", "", 0, owner}}, true));
+        b.settle();
+        return b.answers.back() ? std::string() : b.answers.back().error().detail;
+    };
+    CHECK(create_until(limits::streams_max / 4, "app").find("a key's share is 5000") != std::string::npos);
+    for (std::size_t n = 0; n < limits::streams_max; ++n)
+        REQUIRE(b.add({log::CatalogPut{log::ObjectKind::stream, concat("own", n), "", 0, "app"}}, true));
+    b.settle();
+    REQUIRE(!b.answers.back());
+    CHECK(b.answers.back().error().detail.find("a key's share is 5000") != std::string::npos);
+    CHECK(create_until(limits::streams_max, "").starts_with("there are 20000 streams, which is the limit"));
+    for (std::size_t n = 0; n < limits::streams_max; ++n)
+        REQUIRE(b.add({log::CatalogPut{log::ObjectKind::stream, concat("far", n), "", 0, ""}}, true));
+    b.settle();
+    REQUIRE(!b.answers.back());
+    CHECK(b.answers.back().error().detail.starts_with("there are 20000 streams, which is the limit"));
+}
+
+// limit: The archive: rows of `sys.undos`
+TEST_CASE("a new undo makes the oldest of 2,000 finished ones go", "[large]") {
+    Bench b;
+    REQUIRE(b.add({log::RaiseFormat{format_newest}}));
+    for (int n = 0; n < 1999; ++n)
+        REQUIRE(b.add({log::ObjectPut{undo_kind_name, concat("old", n),
+                                      UndoRecord{.state = UndoRecord::State::restored}.body()}}));
+    const auto begin = [&b](int n) {
+        const UndoStep step{.name = concat("new", n), .moment = LogIndex(1), .run = 1, .body = UndoBegin{}};
+        REQUIRE(b.add({log::Undo{.step = step.encode()}}, true));
+        b.settle();
+        CHECK(b.answers.back().has_value());
+        return b.rows(
+            "SELECT count(*), sum(name IN ('old0', 'old99', 'old100')) FROM _catalog_objects "
+            "WHERE kind = 'undo'");
+    };
+    CHECK(begin(0) == "2000|3");
+    for (int n = 1; n < 100; ++n)
+        (void)begin(n);
+    CHECK(begin(100) == "2000|1");
 }
 
 }  // namespace weir::apply

@@ -143,6 +143,7 @@ TEST_CASE("readers: the clock follows the log to the millisecond, and asks for a
     CHECK(b.needs[table].first == INT64_MAX);
 }
 
+// limit: Derived streams and tables: rows and values that the steps
 TEST_CASE("readers: a view that keeps too much stops, and so do those that read it") {
     ReaderBench b([](ApplyOptions& options) { options.groups_max = 4; });
     b.view("sums", "SELECT * FROM (SELECT k, sum(n) AS n FROM s GROUP BY k)");

@@ -332,6 +332,7 @@ TEST_CASE("stored rows: a view keeps no copy of its table, and is told each chan
     CHECK(b.records_of("t") == 1);
 }
 
+// limit: Derived streams and tables: keys of a table
 TEST_CASE("stored rows: a table has a limit of its own") {
     CHECK(ApplyOptions().table_keys_max == 50'000'000);
     TableBench b(Format::v6, [](ApplyOptions& options) {

@@ -174,6 +174,8 @@ TEST_CASE("a replay meets a new version while the batch before it is not written
     CHECK(topic_columns(b) == "key TEXT, payload JSON, n INTEGER");
 }
 
+// limit: Schemas: the sample of one stream
+// limit: Schemas: rows of a stream in
 TEST_CASE("the sample of fields is bounded, and still finds a new member") {
     Bench b;
     const ObjectId stream = b.make(log::ObjectKind::stream, "t", "CREATE STREAM t (a TEXT) PARTITIONS 1");
@@ -193,6 +195,45 @@ TEST_CASE("the sample of fields is bounded, and still finds a new member") {
     CHECK(b.rows("SELECT field, type FROM _fields WHERE field LIKE '$.new%' ORDER BY 1") ==
           R"($.new|object $.new."a b"|boolean)");
     CHECK(b.rows("SELECT count(*) FROM _fields WHERE field <> '$'") == "500");
+}
+
+// limit: Schemas: a sampled event
+TEST_CASE("the sample of fields leaves out an event above 256 KiB") {
+    Bench b;
+    const ObjectId stream = b.make(log::ObjectKind::stream, "t", "CREATE STREAM t (a TEXT) PARTITIONS 1");
+    const auto event = [](const char* name, std::size_t bytes) {
+        return concat("{\"", name, "\":\"", std::string(bytes, 'x'), "\"}");
+    };
+    REQUIRE(b.add({b.batch_of(stream, 0, 0, {{t0, event("below", 262'000)}, {t0, event("beyond", 3'000'000)}})}));
+    b.settle();
+    CHECK(b.rows("SELECT field FROM _fields WHERE field <> '$'") == "$.below");
+}
+
+// limit: Schemas: the sample of one stream
+// limit: Schemas: the samples of all streams
+TEST_CASE("all streams together sample a thousand events a second") {
+    const auto sampled_of_first = [](int streams) {
+        Bench b;
+        std::vector<ObjectId> ids;
+        for (int n = 0; n < streams; ++n) {
+            const std::string name = concat("t", n), sql = concat("CREATE STREAM ", name, " (a TEXT) PARTITIONS 1");
+            ids.push_back(b.make(log::ObjectKind::stream, name.c_str(), sql.c_str()));
+            REQUIRE(b.add({b.batch_of(ids.back(), 0, 0, {{t0, "{}"}})}));
+        }
+        std::int64_t offset = 1;
+        const auto send = [&](std::int64_t step_ms, int entries, const char* event) {
+            b.step_ms = step_ms;
+            for (int entry = 0; entry < entries; ++entry, offset += 200)
+                REQUIRE(b.add({b.batch_of(ids[0], 0, offset, std::vector(200, std::pair(t0, std::string(event))))}));
+            b.settle();
+        };
+        send(0, 20, "{}");  // uses up what it may sample at once
+        send(1'000, 20, R"({"a":1})");
+        return std::stoi(b.rows("SELECT CAST(weight AS INTEGER) FROM _fields WHERE field = '$.a'"));
+    };
+    const int alone = sampled_of_first(1), of_many = sampled_of_first(200);
+    CHECK((alone > 18 * 18 && alone <= 20 * 20));
+    CHECK((of_many > 18 * 4 && of_many <= 20 * 5));
 }
 
 }  // namespace

@@ -16,6 +16,7 @@ Grant grant_of_site(const std::string& site) {
 
 }  // namespace
 
+// limit: Definitions: a token
 TEST_CASE("a token is valid only with its secret, its key and before its end") {
     const ApiKey key{"app", os::Sha256().of("one")};
     const std::string token = sign_token(grant_of_site("42"), key, "secret").value();

@@ -59,7 +59,8 @@ TEST_CASE("a parameter is bound as its literal, and is still printed as a parame
     f("WHERE n < ?", {"", true}, "WHERE n < ?1", "not_a_number");
     f("WHERE n < ?", {"x", true}, "WHERE n < ?1", "not_a_number");
     f("WHERE n = ? OR n > 1", {"x", true}, "WHERE n = ?1 OR n > 1", "unequal_to_numbers");
-    f("WHERE n <> ?", {"x", true}, "WHERE n <> ?1", "unequal_to_numbers");
+    f("WHERE n <> ?", {"x", true}, "WHERE n <> ?1", "not_a_number");
+    f("WHERE n <> ?", {"", true}, "WHERE n <> ?1", "unequal_to_numbers");
     f("WHERE ts < now() - ?", {"31536000000", true}, "WHERE ts < now() - 31536000000");
     f("WHERE ts < now() - coalesce(?, '1 day')", {"60000", true},
       "WHERE ts < now() - weir_interval(coalesce(60000, '1 day'))");
@@ -105,10 +106,13 @@ TEST_CASE("text from JSON is read as a number beside one") {
         is("payload ->> 'x' > " + number, "weir_json_number(payload ->> 'x') > " + number);
     is("payload >= 500", "weir_json_number(payload) >= 500");
     is("payload ->> 'x' IN (5, 16995394648344596114)", "CAST(payload ->> 'x' AS TEXT) IN (5, '16995394648344596114')");
-    for (const char* same :
-         {"payload ->> 'x' = coalesce(path, 4)", "payload ->> 'x' IN (SELECT 1 UNION ALL SELECT 'a')",
-          "payload ->> 'x' = 'GET'", "payload ->> 'x' IN ('a', 5)", "payload ->> 'x' = payload ->> 'y'",
-          "payload ->> 'x' IS NULL", "payload ->> 'x' LIKE '5%'", "n IN (SELECT payload ->> 'x' FROM s)"})
+    is("payload ->> 'x' = payload ->> 'y'", "weir_group_key(payload ->> 'x') = weir_group_key(payload ->> 'y')");
+    is("payload ->> 'x' = coalesce(path, 4)", "weir_group_key(payload ->> 'x') = weir_group_key(coalesce(path, 4))");
+    is("payload ->> 'x' IN (SELECT 1 UNION ALL SELECT 'a')",
+       "weir_group_key(payload ->> 'x') IN (WITH weir_values(weir_0) AS (SELECT 1 UNION ALL SELECT 'a') "
+       "SELECT weir_group_key(weir_0) FROM weir_values)");
+    for (const char* same : {"payload ->> 'x' = 'GET'", "payload ->> 'x' IN ('a', 5)", "payload ->> 'x' IS NULL",
+                             "payload ->> 'x' LIKE '5%'", "n IN (SELECT payload ->> 'x' FROM s)"})
         is(same, same);
 }
 

@@ -15,4 +15,9 @@ TEST_CASE("errors go to err with the next step") {
 }
 
 }  // namespace
+TEST_CASE("console: a message keeps its indented lines, and no other line break") {
+    CHECK(printable_message("Run one:\n  a\n  b") == "Run one:\n  a\n  b");
+    CHECK(printable_message("a\nerror: b\n  c\r") == printable("a\nerror: b") + "\n  " + printable("c\r"));
+}
+
 }  // namespace weir::cli

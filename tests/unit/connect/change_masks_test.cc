@@ -1,6 +1,7 @@
 #include "connect/worker/mirrors/change_masks.h"
 
 #include "base/text.h"
+#include "connect/worker/mirrors/mirror_masks.h"
 #include "sql/column_paths.h"
 #include "sql/statement.h"
 
@@ -103,6 +104,17 @@ TEST_CASE("change masks: a stream that masks no column takes every name") {
     MaskedChanges m("'$.before' AS NULL");
     CHECK(m.table.known_names.empty());
     CHECK(m.refusal({"anything"}).empty());
+}
+
+// limit: Connectors: names that a mirror remembers
+TEST_CASE("a mirror remembers the last 256 names of its masked columns") {
+    MirrorMasks masks(MaskedChanges("'$.email' AS HASH").stream.schema.masks, {}, 0);
+    for (int n = 0; n < 1000; ++n) {
+        (void)masks.protect(concat("name", n), "email", false);
+        if (n == 255) CHECK_FALSE(masks.paths_of("name0").empty());
+    }
+    CHECK(masks.history().names.size() == 256);
+    CHECK((masks.paths_of("name743").empty() && !masks.paths_of("name744").empty()));
 }
 
 }  // namespace

@@ -282,6 +282,7 @@ TEST_CASE("follow: a log with a number in its name is not taken for a rotated on
     CHECK(other.news().empty());
 }
 
+// limit: Connectors: a line of such a file
 TEST_CASE("follow: a line that is too long is reported, and the next one is read") {
     FollowedLog log;
     log.append("app.log", "a\n" + std::string(Follower::line_bytes_max, 'x'));
@@ -331,6 +332,19 @@ TEST_CASE("a pattern skips unfinished files") {
     CHECK(may_match_below("out/**/*.csv", "out/a/b"));
     CHECK(may_match_below("*/in/*.csv", "a"));
     CHECK_FALSE(may_match_below("out/*.csv", "out/a"));
+}
+
+// limit: Connectors: files of a source with FOLLOW
+TEST_CASE("follow: at most 2,000 files are followed", "[large]") {
+    FollowedLog log("*.log");
+    std::size_t made = 0;
+    for (const std::size_t count : {Follower::files_max, 2 * Follower::files_max}) {
+        for (; made < count; ++made)
+            log.append(concat("f", made, ".log"), concat("the line of file ", made, "\n"));
+        const Status looked = log.look();
+        REQUIRE(looked.has_value() == (count == Follower::files_max));
+        if (!looked) CHECK(looked.error().detail.starts_with("there are too many files to follow: at most 2,000"));
+    }
 }
 
 }  // namespace

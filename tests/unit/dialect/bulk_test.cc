@@ -61,6 +61,7 @@ TEST_CASE("bulk: documents go to the streams of their actions") {
       "too_large");
 }
 
+// limit: Sending: streams in one Elasticsearch
 TEST_CASE("bulk: the number of streams is limited") {
     std::string body;
     for (std::size_t i = 0; i <= dialect::bulk_streams_max; ++i) {

@@ -52,6 +52,7 @@ TEST_CASE("group store: a group expires when it is empty and idle, and a clock t
     CHECK(groups.drop(expire, log::group_without_offsets_kept_ms, {}));
 }
 
+// limit: Kafka: groups
 TEST_CASE("group store: limits hold across a checkpoint, and a dropped stream gives its room back") {
     const auto state = stream::make_memory_store();
     GroupStore groups;

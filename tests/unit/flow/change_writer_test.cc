@@ -100,5 +100,23 @@ TEST_CASE("change writer: KEEP writes nothing, and frees the state and the recor
     CHECK(run.writer->state().items() == 0);
 }
 
+// limit: Derived streams and tables: the keys that such a stream remembers
+TEST_CASE("change writer: the remembered keys have a limit") {
+    ChangeRun run;
+    run.put(1, 1);
+    REQUIRE(run.end_entry().size() == 1);
+    run.writer->set_state_bytes_max(run.writer->state().bytes());
+    run.put(1, 2);
+    CHECK(run.end_entry().size() == 1);
+    for (std::int64_t window = 2; window < 1000; ++window)
+        run.put(window, 1);
+    DerivedLog log(
+        0, [&run](PartitionNo) { return run.end_offset; }, [](DerivedBatch&&) { return Status(); });
+    FlowCounts counts;
+    const Status ended = run.writer->end_entry(log, counts);
+    REQUIRE_FALSE(ended);
+    CHECK(ended.error().detail.starts_with("the keys of its rows have more than 4 GiB"));
+}
+
 }  // namespace
 }  // namespace weir::apply

@@ -52,6 +52,7 @@ TEST_CASE("spools leave half of the budget to sorts, and the disk's reserve to i
     CHECK(spool->add("x"));
 }
 
+// limit: Queries: HTTP results that wait in files
 TEST_CASE("the number of spools is limited") {
     SpoolWorld world;
     std::vector<std::unique_ptr<AnswerSpool>> spools(answer_spools_max);

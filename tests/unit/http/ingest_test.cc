@@ -167,6 +167,8 @@ TEST_CASE("How a shard's refusals look") {
     CHECK_FALSE(r.field("Retry-After").empty());
 }
 
+// limit: Sending: events in a request
+// limit: Sending: rejected events in a request
 TEST_CASE("More events than a request may have are refused as a whole", "[large]") {
     Door door;
     auto f = [&](const std::string& bytes, int status) {
@@ -276,6 +278,7 @@ TEST_CASE("Codings may come in several fields, which are one list") {
     CHECK(door.catalog.shard.bodies == std::vector<std::string>(2, R"({"event_id":"a"})"));
 }
 
+// limit: Sending: a request, after decompression
 TEST_CASE("Inflation is bounded, by either coding", "[large]") {
     Door door;
     // 1 GiB of zeros in less than 5 MB: members of a gzip file follow each other, and so do zstd frames.

@@ -147,6 +147,7 @@ TEST_CASE("Whatever two readers could read differently is refused") {
     f(chunked + "1;" + std::string(1'000'000, 'e') + "\r\na\r\n0\r\n\r\n", 400);
 }
 
+// limit: Sending: the headers of a request
 TEST_CASE("Heads have limits") {
     auto f = [](const std::string& bytes, int want) {
         for (const std::size_t cut : {999u, 10'000'000u})

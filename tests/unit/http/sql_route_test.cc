@@ -133,7 +133,8 @@ TEST_CASE("A query at its deadline is 408, and 504 to a browser, which sends wha
         INFO(fields);
         CHECK(r.status == status);
         CHECK(r.body == R"({"type":"about:blank",)" + start +
-                            R"(,"code":"deadline","detail":"too slow","retryable":false})" + "\n");
+                            R"(,"code":"deadline","detail":"too slow; its time limit is 10s",)" +
+                            R"("retryable":false})" + "\n");
     };
     f("", 408, R"("title":"Request Timeout","status":408)");
     f("Origin: http://localhost\r\n", 504, R"("title":"Gateway Timeout","status":504)");

@@ -1,3 +1,5 @@
+#include "definitions/erased_keys.h"
+#include "definitions/indexes.h"
 #include "definitions/tables.h"
 #include "fakes.h"
 #include "store/database.h"
@@ -15,7 +17,7 @@ namespace {
 void write_tables(const weir::test::TempDir& dir, const std::string& rows) {
     auto db = store::Database::open(dir.file("view.db"), {});
     REQUIRE(db);
-    REQUIRE(db.value()->exec(apply::tables_ddl));
+    REQUIRE(db.value()->exec(concat(apply::tables_ddl, apply::erased_keys_ddl, apply::indexes_ddl)));
     REQUIRE(db.value()->exec(rows));
 }
 
@@ -184,7 +186,7 @@ TEST_CASE("What a request for a histogram may say") {
     {
         auto db = store::Database::open(dir.file("view.db"), {});
         REQUIRE(db);
-        REQUIRE(db.value()->exec(apply::tables_ddl));
+        REQUIRE(db.value()->exec(concat(apply::tables_ddl, apply::erased_keys_ddl, apply::indexes_ddl)));
         const std::string id = std::to_string(ObjectId{ShardId(0), LogIndex(3)}.packed());
         REQUIRE(
             db.value()->exec("INSERT INTO _applied VALUES(1, 12, 0);"

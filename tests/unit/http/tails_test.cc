@@ -447,6 +447,7 @@ TEST_CASE("tails that stand at the same place get the same page, read once") {
     }
 }
 
+// limit: Following: tails and subscriptions
 TEST_CASE("there are as many tails as there may be") {
     ServerOptions options;
     options.tails_max = 20;

@@ -176,6 +176,7 @@ TEST_CASE("what a WebSocket's client may say, and what it hears of nonsense") {
     f(R"({"op":"sub","id":500,"topic":"metrics"})", R"({"op":"end","id":500,"code":"overloaded")");
 }
 
+// limit: Following: a message to a WebSocket
 TEST_CASE("a WebSocket ends with the code that says why") {
     LiveWorld w;
     const auto ends = [&](auto act) {
@@ -375,6 +376,7 @@ TEST_CASE("a client that subscribes without end and reads nothing is not heard, 
     CHECK(ws.payload == "done");
 }
 
+// limit: Following: tails and subscriptions with
 TEST_CASE("steps of filtered tails that have gone take their places until they are through") {
     LiveWorld w;
     std::atomic<bool> go{false};

@@ -57,6 +57,7 @@ struct Callers {
 
 }  // namespace
 
+// limit: Queries: queries of one caller
 TEST_CASE("one caller's queries leave threads to others") {
     Callers c(4);
     std::vector<Client> clients;

@@ -255,6 +255,8 @@ TEST_CASE("coordinator: the protocol is one that all members have") {
     CHECK((c.joined.value().code == Code::inconsistent_group_protocol && bench.state() == GroupState::stable));
 }
 
+// limit: Kafka: members of a group
+// limit: Kafka: all subscriptions and assignments
 TEST_CASE("coordinator: members and their bytes are limited, and leaving makes room") {
     GroupBench bench;
     SECTION("bytes") {

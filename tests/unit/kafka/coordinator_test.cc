@@ -382,6 +382,7 @@ TEST_CASE("members follow topics that grow, are renamed and are dropped") {
     CHECK((a.owned.empty() && b.owned.empty() && bench.members.at("a").grants.empty()));
 }
 
+// limit: Kafka: a subscription with
 TEST_CASE("a group of the consumer protocol has limits") {
     ConsumerBench bench;
     bench.streams[1].partitions = subscribed_partitions_max + 1;

@@ -57,6 +57,7 @@ TEST_CASE("wire: unknown tagged fields are skipped, and a varint has 32 bits") {
     CHECK(!wide.ok());
 }
 
+// limit: Kafka: elements in a request
 TEST_CASE("wire: counts are bounded before anything is allocated") {
     const auto reads = [](std::size_t count, std::size_t bytes) {
         Writer out(0, false);
@@ -71,6 +72,7 @@ TEST_CASE("wire: counts are bounded before anything is allocated") {
     CHECK(!reads(INT32_MAX, 10));
 }
 
+// limit: Kafka: a response
 TEST_CASE("wire: a response stops growing at its limit") {
     Writer out(0, false);
     const std::string piece(limits::mib, 'x');

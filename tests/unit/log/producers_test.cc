@@ -42,6 +42,7 @@ TEST_CASE("producers: the last five batches are answered again, and only the nex
     CHECK(producers.check(ten_from(5, 1)).kind == VerdictKind::next);
 }
 
+// limit: Sending: idempotent Kafka producers
 TEST_CASE("producers: the longest unused is evicted, and is then unknown") {
     Producers producers(2);
     producers.note(ten_from(0, 0, 7), LogIndex(20));

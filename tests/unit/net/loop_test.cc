@@ -2,12 +2,14 @@
 
 #include "net/proxy_header.h"
 #include "os/inbox.h"
+#include "os/real_disk.h"
 #include "support/certificate.h"
 #include "support/ok.h"
 #include "support/temp_dir.h"
 #include "tls/session.h"
 
 #include <catch2/catch_test_macros.hpp>
+#include <catch2/generators/catch_generators.hpp>
 
 #include <array>
 #include <atomic>
@@ -63,6 +65,7 @@ class Echo final : public Protocol {
     }
 
     std::atomic<int> closed{0};
+    os::FilePart part;  // of "file"
     HandClock clock;
     std::atomic<std::size_t> read_bytes{read_bytes_max};
     os::HostPort address;
@@ -76,6 +79,12 @@ class Echo final : public Protocol {
             for (const char letter : {'a', 'b'})
                 queued_ += connection.send(std::string(much_bytes, letter)) == Sent::queued ? 1 : 0;
             return;
+        }
+        if (bytes == "file") {
+            connection.write_file(part);
+            connection.write("between");
+            connection.write_file(part);
+            return connection.finish();
         }
         if (bytes == "bye") return connection.finish();
         if (bytes != "TLS?") return connection.write(bytes);
@@ -181,6 +190,27 @@ TEST_CASE("Sends that have to wait keep their order, and each is reported") {
     CHECK(is_whole);
 }
 
+TEST_CASE("Parts of a file keep their place in the output, and a part beyond its end closes the connection") {
+    std::string content;
+    for (int number = 0; content.size() < much_bytes; ++number)
+        content += std::to_string(number);
+    const test::TempDir folder;
+    const auto disk = os::make_real_disk();
+    const std::shared_ptr<os::File> file = test::ok(disk->open(folder.file("part"), os::OpenMode::create));
+    REQUIRE(file->write_at(0, std::array{std::string_view(content)}));
+    const bool is_there = GENERATE(true, false);
+    Echo echo;
+    echo.loop->post([&] { echo.part = {file, 3, content.size() - (is_there ? 5 : 0)}; });
+    echo.pass_seconds(0);
+    const Peer peer(echo.address);
+    CHECK(peer.some() == "127.0.0.1 ");
+    peer.send("file");
+    const std::string wanted = content.substr(3, content.size() - 5), got = peer.rest();
+    const bool is_right = is_there ? got == wanted + "between" + wanted : content.substr(3).starts_with(got);
+    CHECK(is_right);
+}
+
+// limit: Sending: the rest of a body that was refused early
 TEST_CASE("A client that is still uploading keeps its finished connection, within limits") {
     const auto seconds_kept = [](bool awaits_uploads, std::int64_t gap_s, std::int64_t first_gap_s) {
         Echo echo({.awaits_uploads = awaits_uploads});

@@ -1,3 +1,3 @@
 room_test(parquet_test
-  SOURCES writer_test.cc
+  SOURCES json_rows_test.cc writer_test.cc
   USES parquet record base)

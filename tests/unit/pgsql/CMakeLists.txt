@@ -1,3 +1,3 @@
 room_test(pgsql_test
-  SOURCES translate_test.cc
+  SOURCES row_statement_test.cc translate_test.cc
   USES pgsql types syntax record base)

@@ -58,7 +58,7 @@ TEST_CASE("a table's columns get the clauses that give them PostgreSQL's meaning
         CHECK(with_column_clauses(parse_command(statement).value(), all, nullptr) == want);
     };
     f("CREATE STREAM s (a timestamp, b timestamp, c timestamp FROM TIMESTAMP, EVENT TIME b)",
-      "CREATE STREAM s (a timestamp\nLOCAL , b timestamp, c timestamp FROM TIMESTAMP, EVENT TIME b)");
+      "CREATE STREAM s (a timestamp\n(6) \nLOCAL , b timestamp\n(6) , c timestamp \n(6) FROM TIMESTAMP, EVENT TIME b)");
     f("CREATE TABLE t (int int PRIMARY KEY, b bigint CHECK (b::int > 0), c int2 DEFAULT 1)",
       "CREATE TABLE t (int int \nBITS 32 PRIMARY KEY, b bigint CHECK (b::int > 0), c int2 \nBITS 16 DEFAULT 1\nIF "
       "ABSENT )");

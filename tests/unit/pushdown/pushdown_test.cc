@@ -69,6 +69,12 @@ TEST_CASE("pushdown: finished groups replace GROUP BY") {
         "groups");
     is_scanned_as("SELECT upper(path), max(ts) FROM s GROUP BY path", "groups");
     is_scanned_as("SELECT avg(k) FROM (SELECT count(*) AS k FROM s GROUP BY path)", "groups");
+    is_scanned_as("SELECT DISTINCT path FROM s", "groups");
+    is_scanned_as("SELECT count(*) FROM s UNION SELECT sum(n) FROM s ORDER BY 1", "groups, groups");
+    is_scanned_as("SELECT (SELECT max(ts) FROM s WHERE n = code) FROM c", "groups");
+    is_scanned_as("SELECT path, sum(n) FROM (SELECT path, n FROM s UNION ALL SELECT name, code FROM c) GROUP BY 1",
+                  "groups");
+    is_scanned_as("SELECT n FROM s EXCEPT SELECT code FROM c", "groups");
     is_scanned_as("SELECT count(*) * 1.0 / (SELECT count(*) FROM s) FROM s GROUP BY n", "groups, groups");
 }
 
@@ -78,9 +84,8 @@ TEST_CASE("pushdown: parts are for what SQLite must still join, filter or group"
     is_scanned_as("SELECT path, sum(n) FROM s", "parts");
     is_scanned_as("SELECT path, max(n) FROM s", "rows");  // the path of the first row with that n
     is_scanned_as("SELECT count(*) FROM s GROUP BY path COLLATE NOCASE", "parts");
-    is_scanned_as("SELECT DISTINCT path FROM s", "parts");
     is_scanned_as("SELECT rank() OVER (ORDER BY count(*)) FROM s GROUP BY n", "parts");
-    is_scanned_as("SELECT count(*) FROM s UNION SELECT sum(n) FROM s ORDER BY 1", "parts, parts");
+    is_scanned_as("SELECT DISTINCT path FROM s UNION ALL SELECT name FROM c", "parts");
 }
 
 TEST_CASE("pushdown: rows are filtered, and cut to the first of an order") {
@@ -102,7 +107,7 @@ TEST_CASE("pushdown: every stream of a join or a subquery is scanned") {
     is_scanned_as("SELECT count(*) FROM s JOIN (SELECT code AS n FROM c) USING (n)", "parts");
     is_scanned_as("SELECT count(*) FROM s RIGHT JOIN c ON n = code", "rows");
     is_scanned_as("SELECT count(*) FROM s NATURAL JOIN c", "rows");
-    is_scanned_as("SELECT (SELECT count(*) FROM s WHERE n = code) FROM c", "rows");
+    is_scanned_as("SELECT (SELECT count(*) FROM s WHERE n < code) FROM c", "rows");
     is_scanned_as("SELECT sum(count(*)) OVER w FROM s GROUP BY n WINDOW w AS (ORDER BY n)", "parts");
     is_scanned_as("WITH a AS (SELECT n FROM s UNION ALL SELECT doc->>'n' FROM s) SELECT sum(n) FROM a", "rows, rows");
     is_scanned_as("SELECT n FROM c JOIN s ON id = name", "rows by key");

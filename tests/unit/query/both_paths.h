@@ -70,7 +70,8 @@ class BothPaths {
         std::string refusal = {};  // why lookups were planned, and did not
         std::uint64_t work = 0;    // of the second, if there is a deadline: mostly thousands of SQLite's instructions
         bool is_merged = false;
-        std::int64_t grain_ms = 0;  // of the first key of the first scan
+        std::int64_t grain_ms = 0;                   // of the first key of the first scan
+        std::size_t branches = 0, native_calls = 0;  // of all scans; the second counts long IN lists too
     };
     Answers run(const std::string& text, const std::vector<store::Value>& parameters = {}) {
         must(reader_->begin_snapshot());
@@ -95,6 +96,10 @@ class BothPaths {
             if (!pushed->has_lookups) answers.pushed = answer(*pushed, parameters);
             for (const sql::PushedScan& scan : pushed->scans) {
                 answers.lookups += scan.lookups.size();
+                for (const sql::PushedScan* each : scan.with_those_below())
+                    answers.branches += each->branches.size();
+                for (const sql::PushedScan::Term& term : scan.terms)
+                    answers.native_calls += term.function.empty() && term.list.empty() ? 0U : 1U;
                 for (const auto* each = &scan; !each->source.empty(); each = each->source.data())
                     answers.windows += each->source[0].windows.size();
             }

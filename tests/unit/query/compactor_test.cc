@@ -135,7 +135,7 @@ TEST_CASE("compactor: a short pause in a long burst does not begin the wait agai
 TEST_CASE("compactor: what a file lacks is read from the log") {
     CompactedStream s;
     std::string many =
-        R"(,"short":[1],"list":[")" + std::string(300, 'x') + R"("],"long":")" + std::string(5'000, 'x') + "\"";
+        R"(,"short":[1],"list":[")" + std::string(5'000, 'x') + R"("],"long":")" + std::string(5'000, 'x') + "\"";
     s.send(25, many);
     s.files.catch_up();
     CHECK(s.log_records("SELECT count(payload->>'absent'), sum(_value->>'$.n') FROM s") == 0);

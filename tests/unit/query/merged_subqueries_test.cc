@@ -196,7 +196,8 @@ TEST_CASE("merged subqueries: which are merged, and which stay") {
     check(true, "SELECT n, count(*) FROM (SELECT n FROM e JOIN u USING (n)) GROUP BY 1");
     check(false, "WITH v AS (SELECT n FROM e) SELECT * FROM (WITH e AS (SELECT 1 AS n) SELECT sum(n) FROM v)");
     check(false, "SELECT a, b AS a FROM (SELECT n AS a, r AS b FROM e) ORDER BY a");
-    check(false, "SELECT count(*) FROM (SELECT n AS m FROM e) WHERE EXISTS (SELECT 1 FROM u WHERE n = m)");
+    check(false, "SELECT count(*) FROM (SELECT n AS m FROM e) WHERE EXISTS (SELECT 1 FROM u WHERE n < m)");
+    check(true, "SELECT count(*) FROM (SELECT n AS m FROM e) WHERE EXISTS (SELECT 1 FROM u WHERE n = m)");
     // The nullable side of a join.
     check(true, "SELECT u.n, count(v.t) FROM u LEFT JOIN (SELECT * FROM e WHERE r > 1) v ON v.n = u.n GROUP BY 1");
     check(false, "SELECT count(v.one) FROM u LEFT JOIN (SELECT n, 1 AS one FROM e) v ON v.n = u.n");

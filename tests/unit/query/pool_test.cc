@@ -320,6 +320,7 @@ TEST_CASE("pool: a slow reader holds the worker back until the deadline") {
     CHECK(sink.count > 0);
 }
 
+// limit: Queries: more time after the first
 TEST_CASE("pool: a timeout is extended only after the first rows") {
     PoolShard s;
     auto pool = Pool::make(options_for(s.shard.dir()));
@@ -338,6 +339,7 @@ TEST_CASE("pool: a timeout is extended only after the first rows") {
     CHECK(pool->run(request, sink).error().code == Errc::cancelled);
 }
 
+// limit: Queries: queries at a time
 TEST_CASE("pool: at its limits") {
     PoolShard s;
     PoolOptions options = options_for(s.shard.dir());

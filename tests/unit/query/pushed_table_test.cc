@@ -544,8 +544,11 @@ TEST_CASE("pushed scans: generated outer joins and subqueries, with keys that ar
         if (answers.pushed.empty()) continue;
         with_passes += answers.passes > 0 ? 1 : 0;
         with_subqueries += answers.subqueries > 0 ? 1 : 0;
-        for (std::string* answer : {&answers.plain, &answers.pushed})
+        for (std::string* answer : {&answers.plain, &answers.pushed}) {
             if (answer->ends_with("warned")) answer->resize(answer->size() - 6);
+            // SQLite declares no type for a column of a union, and a scan does. Users get the binder's type.
+            if (text.find("UNION") != std::string::npos && answer->starts_with("id:INTEGER ")) answer->erase(3, 7);
+        }
         CHECK(answers.pushed == answers.plain);
     }
     CHECK(with_passes > queries / 6);
@@ -603,9 +606,10 @@ TEST_CASE("pushed scans: short arrays come from column files") {
     const Choices arrays = {"[]", R"([ "a b", 1.50 ])", R"([{"x": [1]}, null])", R"(["\u00e4"])"};
     std::vector<TestEvent> events;
     for (std::size_t i = 0; i < 40; ++i)
-        events.push_back({1, concat("{", i % 5 == 0 ? "" : R"("tags":)" + arrays[i % 4] + ",", R"("mixed":)",
-                                    Choices{"[1]", R"("[1]")", "null", "true"}[i % 4], R"(,"long":[")",
-                                    std::string(i * 8, 'x'), "\"]}")});
+        events.push_back(
+            {1, concat("{", i % 5 == 0 ? "" : R"("tags":)" + arrays[i % 4] + ",", R"("mixed":)",
+                       Choices{"[1]", R"("[1]")", "null", "true"}[i % 4], R"(,"long":[")", std::string(i * 100, 'x'),
+                       R"("],"longer":[")", std::string(i * 110, 'x'), "\"]}")});
     shard.entry(*stream, 1, {{0, events}});
     shard.commit();
     SteppedCompactor(shard).catch_up();
@@ -619,9 +623,10 @@ TEST_CASE("pushed scans: short arrays come from column files") {
     for (const std::string array :
          {"tags", "payload -> 'tags'", "payload ->> 'tags'", "_value -> '$.tags'", "payload -> 'absent'"})
         CHECK_FALSE(reads_log("SELECT value, count(*) FROM s, json_each(" + array + ") GROUP BY 1 ORDER BY 1"));
-    for (const std::string value : {"tags", "payload -> 'tags' -> 0", "payload ->> 'mixed'", "payload ->> '$.tags.x'"})
+    for (const std::string value : {"tags", "payload -> 'tags' -> 0", "payload ->> 'mixed'", "payload ->> '$.tags.x'",
+                                    "payload -> 'long'", "payload ->> '$.long[0]'"})
         CHECK_FALSE(reads_log("SELECT " + value + " FROM s WHERE _partition = 0"));
-    for (const std::string value : {"payload -> 'mixed'", "payload -> 'long'", "payload"})
+    for (const std::string value : {"payload -> 'mixed'", "payload -> 'longer'", "payload"})
         CHECK(reads_log("SELECT " + value + " FROM s WHERE _partition = 0"));
 }
 

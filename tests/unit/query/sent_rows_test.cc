@@ -52,6 +52,7 @@ TEST_CASE("sent rows: the results of two shards become one table, and a cut resu
     CHECK(append_rows(bytes, other).error().code == Errc::conflict);
 }
 
+// limit: Queries: rows that a query fetches
 TEST_CASE("sent rows: a result above the limit is refused, not cut") {
     PartsPool pool;
     pool.half.assign(limits::mib, 'x');

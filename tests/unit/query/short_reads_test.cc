@@ -77,7 +77,9 @@ TEST_CASE("Only a page of one table is a short statement, by its words") {
     CHECK(text("SELECT a FROM v WHERE b > 1.5 LIMIT 1e1") == "v: SELECT a FROM v WHERE b > 1.5 LIMIT 1e1 0");
     CHECK(text("SELECT a FROM v WHERE b > :b AND a = 'x' LIMIT 10") ==
           "v: SELECT a FROM v WHERE b > :b AND a = 'x' LIMIT 10 0");
+    CHECK(text("SELECT a FROM v WHERE b = 3 AND a > 'x'") == "v: SELECT a FROM v WHERE b = ? AND a > ? 2");
     for (const char* other : {"",
+                              "SELECT a FROM v WHERE b > 3",
                               "SELECT",
                               "SELECT a FROM v",
                               "SELECT a FROM v LIMIT",

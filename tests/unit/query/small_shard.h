@@ -1,6 +1,8 @@
 // A shard's folder made by hand, as apply would leave it: segments, journals, view.db.
 #pragma once
 
+#include "definitions/erased_keys.h"
+#include "definitions/indexes.h"
 #include "definitions/tables.h"
 #include "durable/lost_offsets.h"
 #include "log/journal.h"
@@ -54,6 +56,8 @@ class SmallShard {
         db_ = must(store::Database::open(temp_.path() + "/view.db", {}));
         exec(apply::tables_ddl);
         exec(apply::lost_offsets_ddl);
+        exec(apply::indexes_ddl);
+        exec(apply::erased_keys_ddl);
     }
 
     const std::string& dir() const { return temp_.path(); }

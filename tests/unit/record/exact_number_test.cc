@@ -4,6 +4,9 @@
 
 #include <catch2/catch_test_macros.hpp>
 
+#include <array>
+#include <charconv>
+#include <cmath>
 #include <random>
 #include <vector>
 
@@ -65,6 +68,22 @@ TEST_CASE("a DECIMAL reads and shows all its digits") {
     CHECK(exact("-9223372036854775808").integer() == INT64_MIN);
     CHECK(!exact("9223372036854775808").integer());
     CHECK(!exact("1.5").integer());
+}
+
+TEST_CASE("a DECIMAL has the shortest digits of a double, and gives that double back") {
+    std::mt19937_64 chance(5);
+    for (int i = 0; i < 20'000; ++i) {
+        const auto whole = static_cast<double>(static_cast<std::int64_t>(chance()) >> (chance() % 56 + 8));
+        const double real = whole / std::pow(10.0, static_cast<double>(chance() % 10));
+        std::array<char, 32> text{};
+        const ExactNumber shortest =
+            exact({text.data(), std::to_chars(text.begin(), text.end(), real, std::chars_format::scientific).ptr});
+        const ExactNumber number = ExactNumber::of_real(real).value_or(ExactNumber(1));
+        REQUIRE(number.digits() == shortest.digits());
+        REQUIRE(number.held() == shortest.held());
+        REQUIRE(number.real() == real);
+        REQUIRE(shortest.real() == real);
+    }
 }
 
 TEST_CASE("a quotient has 20 places or 20 significant digits") {

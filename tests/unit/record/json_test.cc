@@ -566,6 +566,7 @@ TEST_CASE("a syntax error anywhere makes an event malformed, in what nobody read
         well_formed(line);
 }
 
+// limit: Sending: nesting in an event
 TEST_CASE("of malformed and too deep whichever comes first in the bytes") {
     const Schema schema = schema_of({column("x", ColumnType::integer)});
     const std::size_t most = limits::json_depth_max - 1;  // the event itself is the first level
@@ -599,6 +600,7 @@ TEST_CASE("text that nests too deep for a parser that recurses is known before")
     CHECK_FALSE(is_shallow_json(deepest + R"("\\"[)"));
 }
 
+// limit: Sending: an event
 TEST_CASE("an event above the limit is too large, whatever else it is") {
     const Schema schema = schema_of({column("x", ColumnType::text)});
     const std::size_t most = limits::event_bytes_max;

@@ -50,5 +50,21 @@ TEST_CASE("a member scanner says when it has left a member out") {
     CHECK(named.has_left_out());
 }
 
+TEST_CASE("json elements: only a whole array is split") {
+    const auto elements_of = [](const std::string& json) -> std::string {
+        const std::string padded = json + std::string(JsonLookUp::padding_bytes, ']');
+        JsonElements elements;
+        if (!elements.split({padded.data(), json.size()})) return "no array";
+        std::string all;
+        for (const JsonPiece& piece : elements.found())
+            all.append(piece.raw).append("|");
+        return all;
+    };
+    CHECK(elements_of(" [ ] ").empty());
+    CHECK(elements_of(R"([1, "a,]" ,{"b": [2]},null])") == R"(1|"a,]"|{"b": [2]}|null|)");
+    for (const char* const other : {"", "{}", "1", "[", "[1", "[1,", "[1,]", "[,1]", "[1 2]", "[1]]", "[tru]"})
+        CHECK(elements_of(other) == "no array");
+}
+
 }  // namespace
 }  // namespace weir::record

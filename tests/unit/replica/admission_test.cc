@@ -293,6 +293,7 @@ TEST_CASE("rule: queue 2 full: proposals wait while apply is more than apply_lag
     CHECK(proposals.size() > before);
 }
 
+// limit: Sending: events with an id in one request
 TEST_CASE(
     "rule: time buckets of sorted runs: ids of requests beyond dedup_memory wait for a checkpoint, too many in one are "
     "refused",

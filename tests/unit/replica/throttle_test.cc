@@ -4,6 +4,7 @@
 
 #include <catch2/catch_test_macros.hpp>
 
+#include <memory>
 #include <string>
 #include <vector>
 
@@ -104,6 +105,22 @@ TEST_CASE("throttle: a delayed request gets its entry's outcome, also when the l
         REQUIRE(b.outcomes.size() == 2);
         CHECK(b.outcomes[1].accepted == 1);
     }
+}
+
+TEST_CASE("throttle: a view that changes many pages gets a longer backlog, by eight seconds at most") {
+    const auto admitted_ms = [](double scattered_ns) {
+        Throttle throttle;
+        const ObjectId stream = ObjectId::from_packed(1);
+        const log::EventCost cost{.event_ns = 1e6, .scattered_ns = scattered_ns};
+        throttle.set_costs(std::make_shared<log::EventCosts>(log::EventCosts{{stream, cost}}));
+        std::uint64_t entries = 0;
+        while (!throttle.add({LogIndex(++entries), stream, 1000, 1, 100})) {
+        }
+        return entries * 100;
+    };
+    CHECK(admitted_ms(0) == 2100);
+    CHECK(admitted_ms(1.025e9) == 4100);
+    CHECK(admitted_ms(1e12) / 200 == 50);
 }
 
 }  // namespace weir::replica

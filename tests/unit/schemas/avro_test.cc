@@ -5,6 +5,7 @@
 #include <catch2/catch_test_macros.hpp>
 #include <catch2/matchers/catch_matchers_string.hpp>
 
+#include <cstddef>
 #include <string>
 
 namespace weir::schemas {
@@ -164,6 +165,35 @@ TEST_CASE("Avro: schema resolution") {
     f(avro_field(R"("int")", R"(,"aliases":["b"])"), avro_record(R"({"name":"b","type":"int"})"), "");
     f(avro_record("", "Other"), avro_record(""), "$ NAME_MISMATCH");
     f(avro_record("", "moved.R"), avro_record(""), "");
+}
+
+// Zigzag, as Avro has it.
+std::string avro_count(std::size_t count) {
+    std::string bytes;
+    for (count *= 2; count >= 128; count /= 128)
+        bytes += static_cast<char>(count % 128 + 128);
+    return bytes + static_cast<char>(count);
+}
+
+// limit: Schemas: an Avro or Protobuf value as JSON
+// limit: Schemas: nesting in such a value
+// limit: Schemas: growth of such a value
+TEST_CASE("Avro: the size, the depth and the growth of a value are limited", "[large]") {
+    const auto text = compiled(Type::avro, avro_field(R"("string")"));
+    const auto of_size = [&text](std::size_t size) {
+        return decoded(*text, avro_count(size) + std::string(size, 'x'));
+    };
+    CHECK(of_size(9'999'990).size() == 9'999'998);
+    CHECK_THAT(of_size(30'000'000), ContainsSubstring("is larger than"));
+
+    const auto chain = compiled(Type::avro, avro_field(R"(["null","R"])"));
+    const auto of_depth = [&chain](std::size_t depth) { return decoded(*chain, std::string(depth - 1, '\2') + '\0'); };
+    CHECK(of_depth(64).starts_with(R"({"a":{"a":)"));
+    CHECK_THAT(of_depth(100'000), ContainsSubstring("deeper"));
+
+    const auto nulls = compiled(Type::avro, avro_field(R"({"type":"array","items":"null"})"));
+    CHECK(decoded(*nulls, avro_count(900) + '\0').size() == 4507);
+    CHECK_THAT(decoded(*nulls, avro_count(1'000'000) + '\0'), ContainsSubstring("is larger than"));
 }
 
 }  // namespace

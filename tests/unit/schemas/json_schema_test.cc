@@ -54,6 +54,7 @@ TEST_CASE("JSON Schema: each keyword accepts one value and refuses its neighbour
     f(R"({"type":"array","items":{"$ref":"#"}})", "[[[]]]", "[[0]]", "$[0][0]");
 }
 
+// limit: Schemas: steps to validate an event
 TEST_CASE("JSON Schema: endless and exponential schemas end") {
     CHECK_THAT(violation(R"({"not":{"$ref":"#"}})", "1"), ContainsSubstring("too many steps"));
     std::string definitions = R"("d0":false)";

@@ -160,5 +160,18 @@ TEST_CASE("Protobuf: compatibility") {
           "M.a = 1 REQUIRED_FIELD_ADDED");
 }
 
+// limit: Schemas: values in a Protobuf message
+TEST_CASE("Protobuf: a message has at most a million values", "[large]") {
+    const auto schema = compiled(Type::protobuf, proto3("repeated int32 a = 1 [packed = false];"));
+    const auto of_values = [&schema](int count) {
+        std::string value = "\0"s;
+        for (int i = 0; i < count; ++i)
+            value += "\x08\x01";
+        return decoded(*schema, value);
+    };
+    CHECK(of_values(999'990).size() == 1'999'987);
+    CHECK_THAT(of_values(4'000'000), ContainsSubstring("more than a million values"));
+}
+
 }  // namespace
 }  // namespace weir::schemas

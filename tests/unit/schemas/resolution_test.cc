@@ -5,6 +5,7 @@
 
 #include <catch2/catch_test_macros.hpp>
 
+#include <algorithm>
 #include <string>
 
 namespace weir::schemas {
@@ -75,6 +76,36 @@ TEST_CASE("resolution: a type at a billion paths takes bounded time") {
     };
     CHECK(changes_between(Type::protobuf, doubling("int32"), doubling("int64")).empty());
     CHECK(changes_between(Type::protobuf, doubling("int32"), doubling("bool")) == change_of_everything().what);
+}
+
+std::string avro_of_fields(int count, const std::string& rest) {
+    std::string text = R"({"type":"record","name":"R","fields":[)";
+    for (int i = 0; i < count; ++i)
+        append_all(text, i == 0 ? "" : ",", R"({"name":"f)", i, R"(","type":)", rest, "}");
+    return text + "]}";
+}
+
+// limit: Schemas: a stream's changed paths
+TEST_CASE("resolution: more than a thousand changed paths count as a change of everything") {
+    const auto changed = [](int count) {
+        return changes_between(Type::avro, avro_of_fields(count, R"("string")"), avro_of_fields(count, R"("bytes")"));
+    };
+    CHECK(changed(1000).ends_with("changed $.f999 from string to bytes"));
+    CHECK(changed(5000) == change_of_everything().what);
+}
+
+// limit: Schemas: the defaults of a version's dropped fields
+TEST_CASE("resolution: dropped fields are filled with their defaults up to 16 KiB") {
+    const auto dropped = [](int count) {
+        const std::string field = concat(R"("string","default":")", std::string(1000, 'x'), '"');
+        return resolve(compiled(Type::avro, avro_of_fields(count, field))->graph(),
+                       compiled(Type::avro, avro_of_fields(0, ""))->graph(), true);
+    };
+    const auto named = [](const Resolution& found) {
+        return std::ranges::count_if(found.changes, [](const PathChange& one) { return !one.what.empty(); });
+    };
+    CHECK((dropped(16).filled.size() == 16 && named(dropped(16)) == 0));
+    CHECK((dropped(160).filled.size() == 16 && named(dropped(160)) == 144));
 }
 
 }  // namespace

@@ -405,7 +405,7 @@ TEST_CASE("a key that is wrong is told by its line and name, never by its digest
         digest.replace(0, 3, std::to_string(100 + i));
         many += "k" + std::to_string(i) + ":reader:" + digest + ",";
     }
-    CHECK(mistakes({}, {{"WEIR_AUTH_KEYS", many}}).ends_with("the key k256 is one too many"));
+    CHECK(mistakes({}, {{"WEIR_AUTH_KEYS", many}}).ends_with("the key k256 is one too many, because the limit is 256"));
 }
 
 TEST_CASE("the root key's file gives one more admin") {

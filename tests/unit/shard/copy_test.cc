@@ -69,7 +69,7 @@ TEST_CASE("copy: a manifest with any changed byte, or a path that leaves its fol
 TEST_CASE("copy: a request of an unknown kind or length is refused") {
     const std::string bytes = CopyRequest{CopyRequest::Kind::read, "a", LogIndex(1), 2, 3}.encode();
     CHECK(ok(CopyRequest::decode(bytes)).offset == 3);
-    for (const std::string& wrong : {bytes.substr(0, bytes.size() - 1), bytes + 'x', '\7' + bytes.substr(1),
+    for (const std::string& wrong : {bytes.substr(0, bytes.size() - 1), bytes + 'x', '\x40' + bytes.substr(1),
                                      CopyRequest{CopyRequest::Kind::open, std::string(129, 'a')}.encode()})
         CHECK(error_of(CopyRequest::decode(wrong)) == "invalid_argument");
 }

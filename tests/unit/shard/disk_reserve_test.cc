@@ -45,14 +45,14 @@ TEST_CASE("the reserve gives bytes and inodes in parts, and takes them back") {
     os::SimDisk disk(1, {});
     REQUIRE(disk.make_dirs("d"));
     DiskReserve reserve(disk, "d", bytes, 0);
-    CHECK_FALSE(reserve.give_part());
+    CHECK_FALSE(reserve.give_part(true));
     reserve.keep();
     for (std::uint64_t left = 16; left > 0; left--) {
         CHECK(disk.used_bytes() == left * os::bytes_per_inode);
         CHECK(disk.list("d/weir.inodes").value().size() == left);
-        CHECK(reserve.give_part());
+        CHECK(reserve.give_part(true));
     }
-    CHECK_FALSE(reserve.give_part());
+    CHECK_FALSE(reserve.give_part(true));
     reserve.keep();
     CHECK(disk.used_bytes() == bytes);
 }
@@ -69,4 +69,28 @@ TEST_CASE("only an entry that can remove files may use the reserve") {
     f(log::DefineStream{{}, 2, "s", ""}, true);
     f(log::DefineStream{{}, 1, "s", ""}, false);
     f(log::Tick{}, false);
+}
+
+TEST_CASE("the last quarter of the reserve is only for a statement, and is taken back from any free space") {
+    constexpr std::uint64_t part = os::bytes_per_inode;
+    os::SimDiskOptions options;
+    options.capacity_bytes = 100 * part;
+    os::SimDisk disk(1, options);
+    REQUIRE(disk.make_dirs("d"));
+    DiskReserve reserve(disk, "d", 16 * part, 50 * part);
+    reserve.keep();
+    while (reserve.give_part(false)) {
+    }
+    CHECK(disk.used_bytes() == 4 * part);
+    while (reserve.give_part(true)) {
+    }
+    CHECK(disk.used_bytes() == 0);
+    const auto others = disk.open("d/others", os::OpenMode::create).value();
+    for (const std::uint64_t taken : {98u, 90u}) {
+        REQUIRE(others->truncate(0));
+        REQUIRE(others->allocate(taken * part));
+        reserve.keep();
+        reserve.keep_last_parts();
+        CHECK(disk.used_bytes() == (taken + (taken == 98 ? 2 : 4)) * part);
+    }
 }

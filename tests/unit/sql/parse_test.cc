@@ -552,7 +552,7 @@ TEST_CASE("CREATE MATERIALIZED VIEW: what is not built is named") {
     unbuilt(view_of("window_start", "GROUP BY 1 EMIT CHANGES EVERY 1s THEN FINAL"), "THEN", "THEN FINAL");
     unbuilt(view_of("window_start", "GROUP BY 1 LATE TO x"), "LATE", "LATE TO");
     unbuilt(view_of("window_start", "GROUP BY 1 WINDOW w AS ()"), "WINDOW", "WINDOW in a view");
-    unbuilt("CREATE INDEX i ON t (a)", "INDEX", "CREATE INDEX");
+    unbuilt("CREATE TRIGGER g ON t", "TRIGGER", "CREATE TRIGGER");
 }
 
 TEST_CASE("DROP, SHOW, queries") {
@@ -567,7 +567,7 @@ TEST_CASE("DROP, SHOW, queries") {
     CHECK(drop("drop stream if exists \"a-b\";") == "stream a-b if");
     CHECK(drop("DROP MATERIALIZED VIEW v") == "view v");
     CHECK(drop("DROP VIEW IF EXISTS v") == "view v if");
-    invalid("DROP INDEX v", "INDEX", "expected STREAM, TABLE, MATERIALIZED, VIEW");
+    invalid("DROP TRIGGER v", "TRIGGER", "expected STREAM, TABLE, MATERIALIZED, VIEW");
     invalid("DROP STREAM", "", "expected a name");
     invalid("DROP STREAM IF a", "a", "expected EXISTS");
     invalid("DROP STREAM a b", "b", "expected the end");

@@ -56,6 +56,7 @@ TEST_CASE("the stream scope * has every stream, and is still limited") {
     CHECK(star != StreamScope());
 }
 
+// limit: Definitions: names or prefixes of streams
 TEST_CASE("a stream scope refuses patterns that would not mean what they seem to") {
     CHECK_FALSE(StreamScope::of({}));
     for (const char* pattern : {"", "*_shop", "a*b", "a**", "a?", "a b", "a\"", "sys.*"})

@@ -16,6 +16,7 @@ std::size_t begin_all_writes(WriteTurns& turns, const Write& write) {
 
 }  // namespace
 
+// limit: Queries: INSERT, UPDATE and DELETE at a time
 TEST_CASE("write turns: slowed streams leave threads to the others") {
     WriteTurns turns;
     CHECK(begin_all_writes(turns, {"a"}) == 5);

@@ -31,13 +31,15 @@ TEST_CASE("the SQLite 3.40 that is linked rounds the same numbers to the same bi
     REQUIRE(statement);
     sqlite3_stmt* const ask = statement.value().get();
     Prng chance(7);
-    for (int i = 0; i < 20'000; ++i) {
-        // Decimal fractions that end in 5 are the hard ones; the others have any bits.
+    for (int i = 0; i < 60'000; ++i) {
+        // Decimal fractions that end in 5 are the hard ones; the others are ordinary, or have any bits.
         const std::uint64_t bits = chance.next();
-        const bool is_decimal = i % 2 == 0;
-        const double value =
-            is_decimal ? static_cast<double>(bits % 1'000'000'000 * 10 + 5) / 1e5 : std::bit_cast<double>(bits);
-        const int digits = static_cast<int>(chance.next() % (is_decimal ? 6 : 32));
+        const bool is_decimal = i % 3 == 0, is_ordinary = i % 3 == 1;
+        const double ordinary = static_cast<double>(static_cast<std::int64_t>(bits) >> (bits % 40 + 8)) / 1e7;
+        const double value = is_decimal    ? static_cast<double>(bits % 1'000'000'000 * 10 + 5) / 1e5
+                             : is_ordinary ? ordinary
+                                           : std::bit_cast<double>(bits);
+        const int digits = static_cast<int>(chance.next() % (is_decimal ? 6 : is_ordinary ? 10 : 32));
         if (std::isnan(value)) continue;  // SQLite has no NaN
         sqlite3_bind_double(ask, 1, value);
         sqlite3_bind_int(ask, 2, digits);

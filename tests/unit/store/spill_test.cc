@@ -83,6 +83,7 @@ TEST_CASE("spill: files in memory and on the disk hold what was written, and reu
     space.forget_disk();
 }
 
+// limit: Queries: hash tables of joins
 TEST_CASE("spill: a join finds the same rows in memory and in merged runs") {
     std::map<std::int64_t, std::vector<std::string>> wanted;
     std::vector<std::string> odd;

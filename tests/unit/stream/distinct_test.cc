@@ -2,10 +2,16 @@
 #include "stream/detail/distinct.h"
 
 #include "base/prng.h"
+#include "stream/detail/group_cache.h"
+#include "stream/row_key.h"
 #include "support/memory_store.h"
 #include "unit/stream/tumble_fixture.h"
 
 #include <catch2/catch_test_macros.hpp>
+
+#include <functional>
+#include <memory>
+#include <optional>
 
 namespace weir::stream {
 namespace {
@@ -140,6 +146,69 @@ TEST_CASE("count(DISTINCT): memory holds as much as its bound, the store the res
     }
     CHECK(run.finish().rows() == "0,200," + std::to_string(distinct));
     CHECK(run.view->distinct_values() == distinct);
+}
+
+TEST_CASE("count(DISTINCT): values that have left memory are known by their fingerprints") {
+    struct CountingStore final : StateReader {
+        Result<std::optional<std::string>> get(std::string_view key) override {
+            ++reads;
+            return store->get(key);
+        }
+        Status scan(std::string_view prefix,
+                    const std::function<bool(std::string_view, std::string_view)>& on_item) override {
+            return store->scan(prefix, on_item);
+        }
+        std::unique_ptr<StateStore> store = make_memory_store();
+        std::size_t reads = 0;
+    } state;
+    std::uint64_t state_bytes = 0;
+    detail::GroupCache cache({.prefix = "v/", .cache_bytes = 300'000, .fingerprint_key = record::FingerprintKey{7}},
+                             state, state_bytes);
+    const auto key_of = [](int n) { return row_key_from(0) + std::to_string(n); };
+    const auto known = [&] {
+        int count = 0;
+        for (int n = 0; n < 10'000; ++n) {
+            const bool is_there = cache.table().find(detail::hash_key(key_of(n)), key_of(n)) != detail::no_group ||
+                                  cache.is_known(key_of(n), cache.window_at(0));
+            REQUIRE((n < 5000 || !is_there));
+            count += is_there ? 1 : 0;
+        }
+        return count;
+    };
+    const auto fill = [&] {
+        for (int n = 0; n < 5000; ++n)
+            cache.mark_changed(
+                cache.load_or_create(detail::hash_key(key_of(n)), key_of(n), cache.window_at(0)).value());
+        cache.keep_created();
+        StateChanges changes(nullptr);
+        REQUIRE(cache.collect(changes));
+        REQUIRE(state.store->commit(changes.take_rest()));
+        cache.checkpoint_done();
+    };
+    fill();
+    CHECK(cache.table().size() < 1500);
+    CHECK((known() == 5000 && state.reads == 0));
+
+    SECTION("an erased value is not") {
+        StateDrafts drafts(*state.store);
+        REQUIRE(cache.erase(
+            cache.window_at(0), [](std::string_view, const std::uint64_t*) { return true; }, drafts));
+        CHECK(known() == 0);
+    }
+    SECTION("nor is one of a window that was dropped") {
+        cache.drop(cache.windows().begin(), false);
+        CHECK(known() == 0);
+    }
+}
+
+TEST_CASE("known keys: they stay within their memory, and never have a key that was not added") {
+    detail::KnownKeys keys;
+    const auto key_of = [](int n) { return record::fingerprint({1}, std::to_string(n)); };
+    for (int n = 0; n < 50'000; n += 2) {
+        keys.add(key_of(n), 100'000);
+        REQUIRE((keys.has(key_of(n)) && !keys.has(key_of(n + 1))));
+    }
+    CHECK((keys.bytes() > 90'000 && keys.bytes() <= 100'000));
 }
 
 }  // namespace

@@ -125,6 +125,7 @@ TEST_CASE("interval join: a key from an expression meets an equal number of a co
     CHECK(run.send(right_side, {at(100, 14, 2), at(100, 15, 3)}) == "1-2");
 }
 
+// limit: Derived streams and tables: partners that an event finds
 TEST_CASE("interval join: an event with too many partners takes no part") {
     IntervalJoinPlan plan = join_plan(true);
     plan.partners_max = 2;
@@ -134,6 +135,7 @@ TEST_CASE("interval join: an event with too many partners takes no part") {
     CHECK(run.send(right_side, {at(1000, 1, 6)}).empty());
 }
 
+// limit: Derived streams and tables: events that wait in a join
 TEST_CASE("interval join: at a limit the oldest are forgotten, and their possible partners are late") {
     IntervalJoinPlan plan = join_plan(true);
     plan.waiting_max = 2;

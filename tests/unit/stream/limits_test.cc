@@ -55,6 +55,9 @@ TEST_CASE("above a limit the oldest windows close: their rows stay, and what com
     CHECK(run.view->open_groups() == 4);
 }
 
+// limit: Views: values of
+// limit: Views: state of a view on disk
+// limit: Views: open windows
 TEST_CASE("the number of windows, of distinct values and the bytes of state have limits, too") {
     const std::string long_text(10'000, 'x');
     const auto closes = [&](AggregationPlan plan, const std::string& what) {
@@ -154,6 +157,25 @@ TEST_CASE("KEEP: of many groups only the oldest go at once, at least a window") 
         CHECK(run.view->rows_from_ms() == from_ms);
     }
     CHECK(run.view->open_groups() == 0);
+}
+
+// limit: Views: groups, distinct values and state of a view without a window
+TEST_CASE("a view without a window has nothing to close, and so stops at a limit") {
+    AggregationPlan plan = open_plan();
+    plan.windows.size = Windows::all_time;
+    std::erase_if(plan.keys, [](const GroupTerm& key) { return key.kind != GroupTerm::Kind::input; });
+    plan.groups_max = 3;
+    auto state = make_memory_store();
+    ViewRun run(plan, *state);
+    std::vector<Event> log;
+    for (int i = 0; i < 300; ++i)
+        log.push_back({0, i, {n(i), n(i), Value::null(), t("")}});
+    REQUIRE(run.feed(log, 0, 3));
+    CHECK(run.view->fit().value().empty());
+    REQUIRE(run.feed(log, 3, log.size()));
+    const auto fitted = run.view->fit();
+    REQUIRE_FALSE(fitted);
+    CHECK(fitted.error().detail.find("more than 3 ") != std::string::npos);
 }
 
 }  // namespace

@@ -74,6 +74,7 @@ struct OverRun {
     std::uint64_t dirty_bytes_max = 0;
 };
 
+// limit: Derived streams and tables: events that wait for
 TEST_CASE("over: at a limit the oldest events come out early, and events up to their time are late") {
     OverRun run(-1, 1000, {.items_max = 2});
     CHECK(run.send({30, 10, 20, 10}, 1).value() == "2 waiting events");
@@ -85,6 +86,7 @@ TEST_CASE("over: at a limit the oldest events come out early, and events up to t
     CHECK(run.counts == std::vector<std::int64_t>{2, 2, 3});
 }
 
+// limit: Derived streams and tables: keys and values in the frames
 TEST_CASE("over: a RANGE forgets quiet keys, and an unbounded frame stops at its limit") {
     OverRun sliding(3, 0, {.items_max = 10}), unbounded(-1, 0, {.items_max = 10});
     for (std::int64_t time_ms = 0; time_ms < 100; ++time_ms) {

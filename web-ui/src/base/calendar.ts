@@ -27,13 +27,13 @@ export const isDate = (text: string) => /^\d{4}-\d\d-\d\d$/.test(text);
 const unitsMs: Record<string, number> = { s: 1000, m: 60_000, h: 3_600_000, d: dayMs, w: 7 * dayMs };
 
 // `values`: some of the column's, without nulls. Returns nothing if they are instants.
-export function calendarOf({ type, bucket, time_zone }: Column, values: string[]): Calendar | undefined {
+export function calendarOf({ type, bucket, time_zone, local }: Column, values: string[]): Calendar | undefined {
   const [, count, unit] = /^(\d+)(mo|[smhdw])$/.exec(bucket ?? "") ?? [];
   const [months, ms] = unit === "mo" ? [Number(count), 0] : [0, Number(count ?? 0) * (unitsMs[unit ?? ""] ?? 0)];
   const cut = { zone: time_zone ?? "UTC", isZoned: time_zone !== undefined, months, ms };
   if (months > 0) return { unit: months % 12 === 0 ? "year" : "month", ...cut };
   if (ms > 0 && ms % dayMs === 0) return { unit: "day", ...cut };
-  if (bucket) return time_zone ? undefined : { unit: "minute", ...cut };
+  if (bucket || local) return time_zone ? undefined : { unit: "minute", ...cut };
   const areDays = values.every((text) => isDate(text) || (type === "TIMESTAMP" && text.endsWith("T00:00:00.000Z")));
   return areDays && values.length > 0 ? { unit: "day", ...cut } : undefined;
 }
@@ -45,7 +45,10 @@ export const wallLabel = (wall: number, unit: Calendar["unit"]) =>
 // Returns the label of a value. Nothing: it is not a time, or the column only seemed to have days.
 export function labelIn(calendar: Calendar | undefined, text: string): string | undefined {
   const ms = millis(text);
-  if (!calendar || ms === undefined || (calendar.months + calendar.ms === 0 && ms % dayMs !== 0)) return undefined;
+  if (!calendar || ms === undefined) return undefined;
+  const hasSize = calendar.months + calendar.ms > 0;
+  if (!hasSize && calendar.unit === "minute") return text.replace("T", " ").replace(/Z$/, "");
+  if (!hasSize && ms % dayMs !== 0) return undefined;
   return wallLabel(wallOf(ms, calendar.zone), calendar.unit);
 }
 

@@ -11,6 +11,7 @@ export interface Column {
   declared?: string; // of a DECIMAL or a TIMESTAMP(6) in a result
   bucket?: string; // the size of the buckets that its values start, such as 1d or 3mo
   time_zone?: string; // in which those were cut
+  local?: boolean; // its times have no zone
 }
 export interface Catalog {
   tables: Table[];

@@ -29,6 +29,7 @@ import { Empty, Nowhere, Shown } from "../ui/states.tsx";
 import { Head, Says, Tile, Time } from "../ui/values.tsx";
 import { StreamChanges } from "../view/changes.tsx";
 import { ViewChart } from "../view/chart.tsx";
+import { Indexes } from "../view/indexes.tsx";
 import { Rows } from "../view/rows.tsx";
 import { Windows } from "../view/windows.tsx";
 
@@ -136,6 +137,7 @@ function One({ name, tab }: { name: string; tab: string }) {
                 {(d) => (tab === "chart" ? <ViewChart key={d.statement} s={s} d={d} /> : <Rows s={s} d={d} />)}
               </Shown>
             )}
+            {tab === "definition" && s.view.kind !== "stream" && <Indexes name={name} />}
             {tab !== "chart" && <Numbers s={s} />}
           </>
         )}

@@ -228,6 +228,8 @@ Exit run_definitions(const Asking& ask, std::int64_t shard) {
             ask.console.say("warning: ", printable(string_of(warning)));
             append_all(script, "-- Warning: ", printable(string_of(warning)), '\n');
         }
+        const std::string kind = string_of(member(definition, "kind"));
+        if (kind != "sink" && kind != "source" && kind != "dashboard") append_all(script, sql::own_dialect_mark, '\n');
         append_all(script, string_of(member(definition, "statement")), ";\n");
     }
     return script.empty() ? Exit::ok : print_foreign_lines(ask.console, script);

@@ -151,7 +151,7 @@ Exit report(const Console& console, const Problem& problem) {
 }
 
 Exit tell_problem(const Console& console, const Problem& problem) {
-    return console.fail(problem.exit, printable(problem.detail), problem.next);
+    return console.fail(problem.exit, printable_message(problem.detail), problem.next);
 }
 
 Client::Client(ServerChoice choice) : choice_(std::move(choice)) {}

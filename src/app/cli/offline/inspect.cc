@@ -138,7 +138,9 @@ struct SectionWords {
     std::string operator()(const log::Undo& s) const { return concat("a step of an undo, ", s.step.size(), " bytes"); }
     std::string operator()(const log::Compact& s) const { return "compact " + s.stream.file_text(); }
     std::string operator()(const log::Erase& s) const {
-        return concat("delete ", s.keys.size(), " keys of ", s.flow.file_text());
+        if (s.step == log::Erase::Step::round) return "erase the history of deleted rows";
+        if (s.step == log::Erase::Step::tombstones) return "hide the history of deleted rows of " + s.flow.file_text();
+        return concat("delete ", std::max(s.keys.size(), s.row_keys.size()), " keys of ", s.flow.file_text());
     }
     std::string operator()(const log::Mark& s) const { return "mark: " + out.shown(s.statement); }
     std::string operator()(const log::Tick& s) const { return "tick of " + s.stream.file_text(); }

@@ -1,6 +1,7 @@
 #include "cli/produce/binary_rows.h"
 
 #include "base/limits.h"
+#include "connect/file_limits.h"
 #include "parquet/json_rows.h"
 #include "xlsx/sheet.h"
 
@@ -20,7 +21,10 @@ struct BinaryRows::State {
     std::optional<xlsx::Sheet> sheet;
 
     // A few bytes of either format can stand for any number of rows.
-    std::uint64_t unpacked_bytes_max() const { return std::max<std::uint64_t>(1024 * limits::mib, 1000 * size); }
+    static constexpr std::uint64_t any_file_bytes_max = 1024 * limits::mib, growth_max = 1000;
+    std::uint64_t unpacked_bytes_max() const {
+        return std::max<std::uint64_t>(connect::file_limit(any_file_bytes_max), growth_max * size);
+    }
 
     Status open(xlsx::File file, EventFormat format, const std::string& name) {
         size = file.size;

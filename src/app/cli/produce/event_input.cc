@@ -222,10 +222,11 @@ Status EventInput::State::read_binary(std::string& text) {
                                    join_with({sheets.begin() + 1, sheets.end()}, ", ")));
     }
     const std::int64_t before = binary->bytes_read();
-    const std::string rows = TRY(binary->next());
+    std::string rows = TRY(binary->next());
     read += binary->bytes_read() - before;
-    text += rows;
     file_ended = rows.empty();
+    if (text.empty()) text.swap(rows);
+    text += rows;
     for (const std::string& note : file_ended ? binary->notes() : std::vector<std::string>())
         notes.push_back(name + ": " + note);
     return {};

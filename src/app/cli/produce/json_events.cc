@@ -8,6 +8,11 @@
 namespace weir::cli {
 namespace {
 
+constexpr const char* too_long_json =
+    "longer than a request may be: an event or an envelope can have 60 MiB, so split it, for example into a line for "
+    "each event";
+static_assert(EventLines::event_bytes_max == std::size_t{60} << 20);
+
 constexpr std::size_t brackets_max = 10'000;  // the server refuses what is deeper than 64
 
 bool is_json_space(char c) {
@@ -244,9 +249,8 @@ bool JsonEvents::take_broken(More more) {
 
 // What no request may hold is left out with its line. Of an event that has several lines nobody knows where it ends.
 Status JsonEvents::leave_out_long() {
-    constexpr const char* why = "longer than a request may be";
-    if (is_in_array_ || text_.find('\n', at_) != std::string::npos) return error(at_, why);
-    out_.leave_out("too_large", line_, concat(why, "; not sent"));
+    if (is_in_array_ || text_.find('\n', at_) != std::string::npos) return error(at_, too_long_json);
+    out_.leave_out("too_large", line_, concat(too_long_json, "; not sent"));
     at_ = text_.size();
     state_ = At::between;
     is_skipping_ = true;
@@ -267,11 +271,11 @@ void JsonEvents::add(std::size_t end, bool is_broken) {
         joined = on_one_line(event);
     }
     if (event.size() > EventLines::event_bytes_max)
-        out_.leave_out("too_large", line_, "longer than a request may be; not sent");
+        out_.leave_out("too_large", line_, concat(too_long_json, "; not sent"));
     else
         out_.add(has_lines ? joined : event, line_);
-    line_ += std::count(text_.begin() + static_cast<std::ptrdiff_t>(at_),
-                        text_.begin() + static_cast<std::ptrdiff_t>(end), '\n');
+    line_ +=
+        std::ranges::count(std::string_view(text_).substr(at_, end - at_).substr(has_lines ? 0 : event.size()), '\n');
     at_ = end;
     state_ = At::between;
     is_first_ = false;

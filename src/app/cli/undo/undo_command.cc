@@ -274,6 +274,8 @@ class UndoCommand {
                 fetched.erased = logged.count;
             }
         }
+        for (const archive::Mark& mark : TRY(marks.erasing_edits_after(moment)))
+            if (mark != fetched.removal) fetched.deletions.push_back({mark.index, mark.time_ms, mark.what});
         return fetched;
     }
 

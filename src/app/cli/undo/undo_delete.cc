@@ -57,6 +57,7 @@ std::string from_changes(const std::string& table) {
 
 // Returns the condition for the changes that a removal has written. An erasing one writes none.
 std::string written_by(const archive::Mark& removal) {
+    if (removal.kind == archive::Mark::Kind::deletion) return "false";  // its two offsets only count its rows
     return concat("(_offset >= ", removal.changes_from, " AND _offset < ", removal.changes_to, ')');
 }
 

@@ -3,6 +3,7 @@
 #include "base/ascii.h"
 #include "base/number_text.h"
 #include "base/text.h"
+#include "binder/tokens.h"
 #include "definitions/tables.h"
 #include "record/time.h"
 #include "sql/statement.h"
@@ -16,7 +17,8 @@ namespace weir::cli {
 namespace {
 
 constexpr std::size_t deletion_objects_max = 100;  // log objects that are searched for the end of a DELETE
-constexpr std::size_t candidates_max = 5;          // of removals, and of UPDATEs
+constexpr std::size_t searched_edits_max = 10'000;
+constexpr std::size_t candidates_max = 5;  // of removals, and of UPDATEs
 
 // Edits in one entry have the same index, so the offsets of their changes decide.
 bool is_earlier_mark(const archive::Mark& a, const archive::Mark& b) {
@@ -30,8 +32,13 @@ bool add_deletion_section(const log::Section& section, const archive::Mark& mark
     const auto add = [&](ObjectId id, std::int64_t count) {
         if (id == mark.object && deletion.count) *deletion.count += count;
     };
-    if (const auto* erase = std::get_if<log::Erase>(&section);
-        erase != nullptr && (erase->step == Step::rows || erase->step == Step::keyed_rows)) {
+    const auto* const erase = std::get_if<log::Erase>(&section);
+    if (erase != nullptr && erase->step == Step::whole_keys && erase->flow == mark.object) {
+        deletion.reached.insert(erase->flow);
+        add(erase->flow, mark.changes_to - mark.changes_from);  // the rows that the statement has counted
+        return true;
+    }
+    if (erase != nullptr && (erase->step == Step::rows || erase->step == Step::keyed_rows)) {
         deletion.reached.insert(erase->flow);
         add(erase->flow, erase->step == Step::rows ? std::ssize(erase->keys) : std::ssize(erase->row_keys));
     }
@@ -97,6 +104,19 @@ Result<std::optional<archive::Mark>> ObjectMarks::last_removal() {
         TRY(edits(archive::Mark::Kind::rows, after, archive::Reader::Side::last, 1));
     if (!rows.empty()) return std::optional(rows.back());
     return marks_.empty() ? std::nullopt : std::optional(marks_.back());
+}
+
+Result<std::vector<archive::Mark>> ObjectMarks::erasing_edits_after(LogIndex moment) {
+    std::vector<archive::Mark> all =
+        TRY(edits(archive::Mark::Kind::rows, moment, archive::Reader::Side::last, searched_edits_max));
+    std::erase_if(all, [](const archive::Mark& mark) {
+        const std::string verb(sql::first_word(mark.what));
+        if (!same_text(verb, "DELETE") && !same_text(verb, "TRUNCATE") && !same_text(verb, "WITH")) return true;
+        const auto deletion = sql::recorded_deletion(mark.what);
+        return mark.changes_from == mark.changes_to || (deletion && deletion->keeps_history);
+    });
+    all.erase(all.begin(), all.end() - static_cast<std::ptrdiff_t>(std::min(all.size(), candidates_max)));
+    return all;
 }
 
 Result<LoggedDeletion> ObjectMarks::read_deletion(const archive::Mark& mark) {

@@ -31,6 +31,9 @@ class ObjectMarks {
 
     Result<std::optional<archive::Mark>> first_removal_after(LogIndex moment);
     Result<std::optional<archive::Mark>> last_removal();
+    // Returns the last few DELETEs among a table's edits after that moment that have erased the history of their rows.
+    // The table's changes no longer show those.
+    Result<std::vector<archive::Mark>> erasing_edits_after(LogIndex moment);
     // Returns why `last` may not be the statement to undo, or else "".
     Result<std::string> doubt_of(const archive::Mark& last);
     // Returns a line for each of the last statements, with the command that undoes it. The newest comes first.

@@ -106,9 +106,8 @@ Status Applier::Flows::check_rebuilt_flow(View& flow, const FlowPlan& plan, std:
     if (flow.history.has_kept_rows())
         return refuse(" has rows that KEEP HISTORY has kept. If you no longer need them, first run ", alter_view,
                       " FROM RETAINED");
-    if (flow.history.has_erased_groups)
-        return refuse(" has lost rows to a DELETE, and those would come back. Delete their events too, and then run ",
-                      alter_view, " FROM RETAINED first");
+    if (const std::string why = TRY(why_erased_rows_return(flow, chain)); !why.empty())
+        return Error{Errc::conflict, why};
     if (flow.plan.revision > 0 && TRY(starts_from_now(flow.kind, flow.name, flow.statement)))
         return refuse(
             " was created FROM NOW and altered since, so its first event is not known. First replace it by a view "
@@ -188,8 +187,8 @@ Status Applier::Flows::check_chain(std::span<View* const> chain, const log::Defi
                           " million. Create the flows under new names instead, which builds them beside ingest");
     if (allowed.read_offsets >= 0 && allowed.read_offsets != offsets)
         return Error{Errc::conflict,
-                     "events have just arrived that its consumer groups have not read. Pause the senders, and let the "
-                     "groups read to the end"};
+                     "events have just arrived that its sinks or consumer groups have not read. Pause the senders, and "
+                     "let them read to the end"};
     return {};
 }
 
@@ -320,6 +319,7 @@ Status Applier::Flows::fill_again(View& flow, const log::JournalState& old_journ
 // Other readers of these flows stay linked, and are told of their rows as of any other change.
 Status Applier::Flows::compute_again(std::span<View* const> flows, bool moves_groups) {
     TRY(self_.flush_logs());
+    TRY(hold_anew(flows));
     std::map<ObjectId, log::JournalState> old_journals;
     std::map<ObjectId, std::vector<stream::PartitionWatermark>> flushed;  // no journal has these flushes
     for (View* flow : flows) {

@@ -190,10 +190,6 @@ Status Applier::Flows::check_replaceable(const View& old, const sql::CreateView&
     if (self_.format() >= since::chain_rebuilds && create.revision == 0 && !create.keeps_history &&
         !create.from_retained)
         TRY(check_rollups_follow(old));
-    if (old.history.has_erased_groups && create.revision == 0 && !create.keeps_history && !create.from_retained)
-        return make_error(Errc::conflict, "a DELETE has removed rows of ", old.name,
-                          ", and computing it again would bring back those whose events are still stored. First delete "
-                          "those events too. Then add FROM RETAINED at the end, which counts all stored events");
     // How far a build is differs between replicas. No other one can begin, because check_followed() refuses that.
     for (const View* reader : old.readers) {
         if (reader->build)

@@ -60,6 +60,7 @@ void rebucket(std::vector<dedup::RunPtr>& runs, std::int64_t from_ms, std::int64
 Status Applier::change_objects(Result<RowWrite> change) {
     write_later(TRY(std::move(change)));
     if (objects_.take_has_replaced()) purge_->note_stale_state();
+    flows_->note_changed_objects();
     definitions_changed_ = true;
     return {};
 }
@@ -336,6 +337,7 @@ Status Applier::define_view(const log::DefineView& define, std::int64_t append_m
     const bool reads_events = alters ? TRY(flows_->date_new_columns(replaced, create, append_ms)) : !create.from_now;
     if (alters) plan = TRY(plan_flow(*root, create, flows_->find_by_name()));
     TRY(replaced != nullptr ? flows_->check_replaceable(*replaced, create, plan) : flows_->check_count());
+    if (replaced != nullptr) TRY(flows_->check_erasures_stay(*replaced, create, plan));
     // The catalog has checked this, but another statement may have come in between.
     const bool is_new_rule = format() >= since::chain_rebuilds && start == nullptr;
     if (is_new_rule) TRY(check_totals_stay(present_, create));
@@ -419,7 +421,10 @@ Status Applier::finish_replacement(View& view) {
     if (readers) {
         old.replacement = view.replaces = nullptr;
         tell_view(view);
+        const std::int64_t kept_before_ms = view.plan.revision > 0 ? INT64_MAX : view.history.kept_before_ms;
         TRY(flows_->hand_over(old, view, readers.value()));
+        TRY(flows_->pass_held_rows(old, view, kept_before_ms));
+        if (kept_before_ms != INT64_MIN) TRY(flows_->inherit_erasures(old, view));
         if (view.plan.revision > 0 || view.history.has_kept_rows()) TRY(flows_->inherit_misfits(old, view));
     } else {
         old.replacement_failure =
@@ -468,6 +473,7 @@ Status Applier::drop_view(ObjectId id) {
     };
     drop_later(late_table(id));
     drop_later(saved_rows_table(id));
+    drop_later(held_table(id));
     if (view.table && view.table->stored_rows() != nullptr) {
         TRY(view.table->stored_rows()->drop());
         if (format() >= since::storage_upkeep) checkpoints_.want();  // its disk space is freed after that
@@ -481,11 +487,12 @@ Status Applier::drop_view(ObjectId id) {
           "_view_windows WHERE view", "_erased_rows WHERE view", "_removed_rows WHERE view", "_flows WHERE id",
           "_overflows WHERE view", "_sources WHERE flow", "_row_views WHERE view", "_costs WHERE view",
           "_overlong_texts WHERE view", "_limits WHERE view", "_waits WHERE view", "_unknown_zones WHERE view",
-          "_omissions WHERE view", "_omitted_events WHERE view"})
+          "_omissions WHERE view", "_omitted_events WHERE view", "_held_rows WHERE view"})
         append_all(removal, "; DELETE FROM ", rows, " = ", id.packed());
     exec_later(std::move(removal));
     flows_->overlong_texts.forget(id);
     flows_->omissions.forget(id);
+    flows_->held_rows.forget(id);
     flows_->unknown_zones.erase(id.packed());
     tell_gone(id, view.name);
     views_.erase(id);

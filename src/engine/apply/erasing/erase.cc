@@ -48,9 +48,15 @@ Status Applier::Flows::erase(View& view, const log::Erase& erase) {
         TRY(self_.spill_late());
         TRY(self_.database_->exec(concat("INSERT OR IGNORE INTO _erased_rows VALUES (", view.id.packed(), ", 0)")));
     }
-    if (erase.step == log::Erase::Step::late_rows) return erase_late_rows(view, is_erased);
+    if (erase.step == log::Erase::Step::late_rows) {
+        TRY(remember_hashes(view, erase.keys));
+        return erase_late_rows(view, is_erased);
+    }
     view.changed = view.touched = true;
     TRY(self_.write_dirty_rows(view));
+    TRY(hold_expired_windows(view));
+    TRY(erase_held_rows(view, is_erased));
+    if (view.kind == FlowKind::view) TRY(remember_hashes(view, erase.keys));
     if (view.stateful()) TRY(view.stateful()->erase(is_erased, self_.drafts_));
     if (view.table) TRY(view.table->forget_deleted_keys(is_erased));
     if (has_own_rows(view.type, view.rows.get())) TRY(erase_rows(view, erase, is_erased));
@@ -58,6 +64,32 @@ Status Applier::Flows::erase(View& view, const log::Erase& erase) {
     if (view.rows) make_due(view);
     if (!erase.keys.empty()) TRY(note_changed_partners(view));
     return drain_readers(view);
+}
+
+// A start takes a table's rows back to the checkpoint, so a replay finds the same ones.
+Result<std::int64_t> Applier::Flows::erase_whole_keys(View& table, const log::Erase& erase) {
+    self_.purge_->note_removed(table.id);
+    self_.rewrites_->note_removal(table.id);
+    if (self_.writes_rows()) {
+        TRY(self_.database_->begin());
+        TRY(self_.database_->run("INSERT OR IGNORE INTO _erased_rows VALUES (?1, 0)", table.id.packed()));
+    }
+    table.changed = table.touched = true;
+    TRY(self_.write_dirty_rows(table));
+    TRY(table.table->forget_deleted_keys(
+        [&erase](std::string_view key) { return std::ranges::binary_search(erase.row_keys, key); }));
+    table.table->set_followed(!table.readers.empty());
+    const std::uint64_t before = table.table->rows();
+    for (const std::string& key : erase.row_keys) {
+        if (key.size() < sizeof(beu64) || TRY(table.table->stored_rows()->find(key)).empty()) continue;
+        TRY(table.table->erase(key));
+        if (table.table->dirty_bytes() > fed_bytes_max) TRY(self_.write_dirty_rows(table));
+    }
+    const auto rows = static_cast<std::int64_t>(before - table.table->rows());
+    TRY(self_.write_dirty_rows(table));
+    if (rows > 0) TRY(note_changed_partners(table));
+    TRY(drain_readers(table));
+    return rows;
 }
 
 Status Applier::Flows::list_keys(View& view) {
@@ -84,6 +116,8 @@ Status Applier::Flows::list_keys(View& view) {
                              view.kind == FlowKind::stream ? "(" + names + ", _group)"
                                                            : concat(" AS SELECT ", names, ", NULL AS _group FROM ",
                                                                     view_table(view.id), " LIMIT 0"))));
+    if (held_rows.of(view.id).rows > 0)
+        TRY(database.exec(concat("INSERT INTO ", table, " SELECT ", names, ", NULL FROM ", held_table(view.id))));
     const auto insert = TRY(database.prepare(concat("INSERT INTO ", table, " VALUES (", values, ", ?)")));
     const stream::OnKey on_key = [&](std::string_view key, const std::vector<store::Value>& row) -> Status {
         for (std::size_t c = 0; c < slots.size(); ++c)

@@ -6,6 +6,7 @@
 #include "apply/erasing/upkeep.h"
 #include "base/format_rules.h"
 #include "base/number_text.h"
+#include "definitions/erased_keys.h"
 #include "definitions/tables.h"
 #include "flow/table_item.h"
 #include "obs/log.h"
@@ -28,6 +29,8 @@ constexpr std::int64_t purge_quiet_us = 15'000'000, purge_busy_us = 3'600'000'00
 void Applier::Purge::recover() {
     const auto records = objects_of(self_.objects_.all(), *find_catalog_kind(deletion_kind_name));
     if (!records.empty()) wanted_ = LogIndex(leading_number<std::uint64_t>(records.back().first));
+    const ErasureRound round = ErasureRound::of(self_.objects_.all());
+    wanted_ = round.is_open() ? round.erased_before : std::max(wanted_, round.closed_at);
     for (const auto& [name, state] : objects_of(self_.objects_.all(), *find_catalog_kind(refresh_kind_name))) {
         const ObjectId view = ObjectId::from_packed(leading_number<std::uint64_t>(name));
         await_run(view, RefreshState::of(self_.objects_.all(), view).erases_from);
@@ -100,19 +103,31 @@ void Applier::Purge::note_expired(std::int64_t append_ms) {
     if (append_ms >= log_from_ms_) note({.in_log = true});
 }
 
-Status Applier::Purge::add(log::ObjectPut record, std::int64_t append_ms) {
+Status Applier::Purge::list(log::ObjectPut record, std::int64_t append_ms, bool is_change) {
     const CatalogKind& kind = *find_catalog_kind(deletion_kind_name);
     if (const auto records = objects_of(self_.objects_.all(), kind); records.size() >= kind.count_max)
         TRY(self_.change_objects(self_.objects_.drop({kind.name, std::string(records.front().first)})));
     record.name = std::to_string(self_.applied().value);
     record.name.insert(0, deletion_name_digits - record.name.size(), '0');
     TRY(self_.change_objects(self_.objects_.put(record, append_ms)));
-    wanted_ = self_.applied();
     if (leading_number<std::uint64_t>(record.body[3]) > 0) note_removed_rows();
     if (!self_.writes_rows()) return {};
     self_.counters_.deletions++;
     const ObjectId stream = ObjectId::from_packed(leading_number<std::uint64_t>(record.body[4]));
-    if (self_.streams_.contains(stream)) self_.record_change(stream, record.body[1], {record.body[0], record.body[2]});
+    if (is_change && self_.streams_.contains(stream))
+        self_.record_change(stream, record.body[1], {record.body[0], record.body[2]});
+    return {};
+}
+
+Status Applier::Purge::add(log::ObjectPut record, std::int64_t append_ms) {
+    TRY(self_.rewrites_->close_round(append_ms));  // this round counts all earlier deletions as done
+    TRY(list(std::move(record), append_ms));
+    want_deletion_round();
+    if (ErasureRound round = ErasureRound::of(self_.objects_.all()); round.is_open()) {  // it waits for a build
+        round.erased_before = wanted_;
+        TRY(self_.change_objects(self_.objects_.put(round.put(), append_ms)));
+    }
+    if (!self_.writes_rows()) return {};
     TRY(self_.database_->begin());
     std::string drops;
     const auto names = TRY(self_.database_->prepare("SELECT name FROM sqlite_master WHERE name GLOB 'keys_*'"));
@@ -137,6 +152,8 @@ void Applier::Purge::publish(std::int64_t now_us, bool has_room) {
     const bool awaits_refresh = !is_deletion_ && last_ready_deletion() < wanted_;
     if (step_ == Step::none && !awaits_refresh) step_since_us_ = now_us;
     const char* next = texts.at(static_cast<std::size_t>(step_));
+    const bool has_open_round = ErasureRound::of(self_.objects_.all()).is_open();
+    if (has_open_round && step_ == Step::none) next = "wait for the next round of erasure";
     if (awaits_refresh) next = "wait for the run of a refreshed view";
     if (cannot_begin) next = "write a checkpoint";
     counters.purge_step = next;
@@ -144,7 +161,7 @@ void Applier::Purge::publish(std::int64_t now_us, bool has_room) {
     counters.purge_room = !has_room && *next != '\0' ? self_.disk_space_->wanted_bytes()
                           : step_ == Step::segments  ? self_.rewrites_->room_wanted()
                                                      : wanted_bytes_;
-    counters.is_erasing = is_deletion_ || awaits_refresh || (cannot_begin && has_deletion);
+    counters.is_erasing = is_deletion_ || has_open_round || awaits_refresh || (cannot_begin && has_deletion);
 }
 
 void Applier::Purge::go_to(Step step) {
@@ -231,6 +248,7 @@ void Applier::Purge::begin_round(bool is_deletion) {
     left_ = {};
     is_deletion_ = is_deletion;
     round_ = is_deletion ? last_ready_deletion() : self_.applied();
+    rewritten_through_ = std::max(round_, ErasureRound::of(self_.objects_.all()).closed_at);
     retry_us_ = 0;
     self_.want_checkpoint();
     go_to(Step::segments);
@@ -260,6 +278,18 @@ Result<bool> Applier::Purge::step(std::int64_t now_us, bool has_room) {
     return has_room && is_deletion_;
 }
 
+// No file has their changes any more, so readers have nothing to hide.
+Status Applier::Purge::forget_erased_keys() {
+    ViewDatabase& database = *self_.database_;
+    if (TRY(database.connection().integer("SELECT 1 FROM _erased_keys WHERE idx <= ?1", round_.value)) == 0) return {};
+    in_round_.in_rows = true;
+    TRY(database.begin());
+    TRY(database.run("DELETE FROM _erased_keys WHERE idx <= ?1", round_.value));
+    TRY(database.exec(
+        "DELETE FROM _erased_from WHERE (stream, version) NOT IN (SELECT stream, version FROM _erased_keys)"));
+    return self_.commit_rows(false);
+}
+
 Result<bool> Applier::Purge::rewrite_rows() {
     if (self_.database_->has_waiting_writes()) TRY(self_.commit_rows(false));  // they remove undo records and seeds
     store::Database& rows = self_.database_->connection();
@@ -286,7 +316,8 @@ Result<bool> Applier::Purge::take_step(std::int64_t now_us) {
         case Step::checkpoint:
             return false;
         case Step::segments:
-            if (self_.rewritten() < round_) return false;
+            if (self_.rewritten() < rewritten_through_) return false;
+            if (is_deletion_) TRY(forget_erased_keys());
             go_to(in_round_.in_rows ? Step::state : Step::old_files);
             return true;
         case Step::state:

@@ -2,7 +2,8 @@
 //
 // Stores keep old bytes in free pages and reused files. Nobody looks for those: a round writes each store that may have
 // some anew, one after the other. From format 7 on, view.db erases in place, so only its log has to be emptied.
-// A DELETE begins a round at once, and deletions that come meanwhile share the next.
+// A DELETE begins a round at once, and deletions that come meanwhile share the next. Those by whole keys wait until
+// they are closed together (definitions/erased_keys.h).
 // Any other round waits for a pause in the events, or for an hour, and holds up neither readers nor absent nodes.
 //
 // Three files in the shard's folder outlast a restart. `erased` has the index of the last deletion that is done. No
@@ -29,6 +30,11 @@ class Applier::Purge {
     void recover();  // after the catalog objects
     // Applies the last entry of a DELETE. Errors end the process.
     Status add(log::ObjectPut record, std::int64_t append_ms);
+    // Only lists a DELETE in sys.deletions. One by whole keys is erased when its round is closed.
+    // `is_change`: sys.changes lists it too. An application's transactions would push the definitions out of there.
+    Status list(log::ObjectPut record, std::int64_t append_ms, bool is_change = true);
+    void want_deletion_round() { wanted_ = self_.applied(); }
+    LogIndex last_deletion() const { return wanted_; }
     // Something has gone that view.db, the state store and the write-ahead log may still hold.
     void note_removed() { note({.in_state = true, .in_rows = true, .in_log = true}); }
     void note_removed_rows() { note({.in_rows = true, .in_log = true}); }  // the state store never had it
@@ -63,6 +69,7 @@ class Applier::Purge {
     void go_to(Step step);
     void wait_for_room(Step step, std::uint64_t bytes);
     Result<bool> take_step(std::int64_t now_us);  // false: it has to wait
+    Status forget_erased_keys();
     Result<bool> rewrite_rows();
     void publish(std::int64_t now_us, bool has_room);
     void remove_old_column_files();
@@ -77,6 +84,7 @@ class Applier::Purge {
     // What no round has taken on yet, and what the present one has not removed yet.
     Leftovers left_, in_round_;
     LogIndex round_, cleared_at_;  // the entries that the present round is for, and at which it clears the log
+    LogIndex rewritten_through_;   // the present round waits for the rewrites up to this entry
     bool is_deletion_ = false;     // the present round is for one
     bool has_stale_state_ = false, has_clean_marker_ = false;
     Step step_ = Step::none;

@@ -17,8 +17,8 @@
 #include "base/format_rules.h"
 #include "base/number_text.h"
 #include "definitions/rebuild_obstacles.h"
+#include "definitions/table_key.h"
 #include "definitions/tables.h"
-#include "planner/table_key.h"
 #include "record/overflows.h"
 #include "record/time.h"
 #include "sql/alter_view.h"
@@ -108,6 +108,28 @@ struct Applier::Flows::Repair {
         }
         return ranges;
     }
+    // The same by the indexes of this node's files, which may differ from another's. So it only saves time.
+    EventRanges narrow_ranges_in(const Stream& stream, os::Disk& disk, const std::string& shard_dir) const {
+        EventRanges ranges;
+        for (PartitionNo p = 0; p < std::ssize(stream.partitions); ++p) {
+            const log::PartitionState& log = stream.partitions[static_cast<std::size_t>(p)]->state();
+            for (std::size_t s = 0; s < log.segments.size(); ++s) {
+                const log::SegmentState& segment = log.segments[s];
+                if (!overlaps_any(spans, {segment.min_time_ms, segment.max_time_ms})) continue;
+                const auto index =
+                    log::indexed_ranges(disk, partition_dir(shard_dir, stream.def->id, p), log::segment_bound(log, s));
+                std::int64_t from = segment.base_offset;
+                for (std::size_t i = 1; index && i < index.value().size(); ++i) {
+                    const log::OpenIndexRange& part = index.value()[i - 1];
+                    if (overlaps_any(spans, {part.min_time_ms, part.max_time_ms})) continue;
+                    if (from < part.base_offset) ranges[p].push_back({from, part.base_offset});
+                    from = index.value()[i].base_offset;
+                }
+                if (from < log.end_of(s)) ranges[p].push_back({from, log.end_of(s)});
+            }
+        }
+        return ranges;
+    }
     std::int64_t events_to_read() const {
         std::int64_t count = 0;
         for (const Stream* stream : streams())
@@ -136,9 +158,10 @@ Status Applier::Flows::read_again(Stream& stream, View& reader, const EventRange
     const FlowCosts::Scope timing(self_.costs_, {reader.id});
     const record::OverflowScope counted_before(nullptr);
     StoredBatches stored(self_.disk_, self_.options_.dir, stream.partitions.size());
+    const auto files = open_column_batches();
     JournalWalk journal(self_.disk_, stream.dir, stream.journal->state());
     return journal.for_each(no_more_records, [&](const log::JournalRecord& record) {
-        Entry entry{.index = record.index, .append_ms = record.append_time_ms, .stored = &stored};
+        Entry entry{.index = record.index, .append_ms = record.append_time_ms, .stored = &stored, .files = files.get()};
         for (const log::JournalBatch& batch : record.batches) {
             const auto wanted = ranges.find(batch.partition);
             if (wanted != ranges.end() &&
@@ -231,9 +254,10 @@ Result<std::string> Applier::Flows::plan_recount(Repair& repair, const EventRang
     Stream& input = *view.inputs.at(0);
     const stream::AggregationPlan& plan = view.plan.aggregation;
     if (plan.session_gap_ms > 0) return std::string("its sessions cannot be taken apart");
-    // KEEP has removed the rows of earlier windows, and only a rollup still counts them.
+    // KEEP has removed the rows of earlier windows, and only a rollup or the target of a sink still has them.
     const auto is_rollup = [](const View* reader) { return reader->rows && reader->rows->rollup() != nullptr; };
-    const bool has_lost_old_windows = plan.keep_ms >= 0 && std::ranges::none_of(view.readers, is_rollup);
+    const bool has_lost_old_windows =
+        plan.keep_ms >= 0 && std::ranges::none_of(view.readers, is_rollup) && !holds_rows(view);
     const std::int64_t first_kept_ms = has_lost_old_windows ? view.op->rows_from_ms() : INT64_MIN;
     repair.spans.clear();
     TRY(read_again(input, view, deleted, [&](const stream::PartitionRows& rows) {
@@ -262,6 +286,8 @@ Result<std::string> Applier::Flows::plan_recount(Repair& repair, const EventRang
                 repair.is_whole = can_recompute_unnoticed(view);
                 if (!repair.is_whole)
                     return concat("its window that starts at ", record::format_rfc3339(span.first_ms), " is closed");
+                if (!TRY(why_erased_rows_return(view, {})).empty())
+                    return std::string("that would bring back what a DELETE has removed only from the view");
                 repair.spans = {TimeSpan()};
                 return std::string();
             }
@@ -301,6 +327,10 @@ Result<std::string> Applier::Flows::plan_repair(View& view, const log::Retract& 
         return std::string();
     }
     if (view.stopped()) return std::string("it has stopped");
+    // A changed window would start the deleted groups of a rollup again.
+    for (View* rollup : rollups_behind(view))
+        if (rollup->history.has_erased_groups && !TRY(why_erased_rows_return(*rollup, {})).empty())
+            return std::string("that would bring back what a DELETE has removed only from a rollup behind it");
     if (view.op) return plan_recount(repair, retracted_from(retract, view.inputs.at(0)->def->id));
     // A table has its own changes, and nobody expects it to have the versions that a stream of changes had before.
     const auto is_of_changes = [](const Stream* input) {
@@ -344,7 +374,7 @@ Status Applier::Flows::repair_groups(Repair& repair) {
         return true;
     };
     Stream& input = *view.inputs.at(0);
-    TRY(read_again(input, view, repair.ranges_in(input),
+    TRY(read_again(input, view, repair.narrow_ranges_in(input, self_.disk_, self_.options_.dir),
                    [&](const stream::PartitionRows& rows) { return recount(view, rows, is_wanted); }));
     for (const auto& [key, state] : repair.keys)
         if (state == Repair::Key::erased) TRY(self_.write_row(view, key, nullptr));
@@ -423,6 +453,10 @@ Status Applier::Flows::retract(const log::Retract& retract, const std::function<
     if (retract.step == log::Retract::Step::check_ids) {
         Status expired = check_ids_expired(retract);
         return expired || expired.error().code == Errc::conflict ? expired : answer_of(expired.error());
+    }
+    if (retract.step == log::Retract::Step::erasure) {
+        Status noted = note_erasure(retract);
+        return noted ? noted : answer_of(noted.error());
     }
     if (retract.step == log::Retract::Step::keep || retract.step == log::Retract::Step::purge) {
         Status noted = note_kept_results(retract);

@@ -89,7 +89,9 @@ struct Applier::Rewrites::Job {
         const auto go_on = [&] {
             return may_go_on() && !is_dropped ? Status() : Error{Errc::cancelled, "the rewrite was interrupted"};
         };
-        if (rewrite) {
+        if (!status) {
+            made.clear();  // it could not be prepared
+        } else if (rewrite) {
             auto stepped = rewrite->step(disk, go_on);
             made = stepped ? stepped.value() : std::vector<log::SegmentState>();
             status = stepped ? remove_column_files(disk, dir, made) : stepped.error();
@@ -338,6 +340,10 @@ void Applier::Rewrites::begin(const Place& place, std::uint64_t free_bytes_left)
     job_->is_tight = std::exchange(due_[place], {}).room_wanted > 0;
     if (job_->is_tight) options.step_bytes = 1;
     job_->place = last_ = place;
+    if (auto hidden = hidden_in(place))
+        options.hidden = std::move(hidden).value();
+    else
+        job_->status = hidden.error();
     job_->rewrite =
         std::make_unique<log::Rewrite>(partition_dir(of.dir, place.first, place.second), find(place)->state(), options);
     job_->dir = columns_dir(of.dir, place.first, place.second);

@@ -10,12 +10,14 @@
 
 #include "apply/applier.h"
 #include "apply/detail/state.h"
+#include "definitions/erased_keys.h"
 #include "log/rewrite.h"
 
 #include <cstdint>
 #include <deque>
 #include <map>
 #include <memory>
+#include <span>
 #include <string>
 #include <utility>
 #include <vector>
@@ -31,6 +33,14 @@ class Applier::Rewrites {
     Status remove_hidden(ObjectId stream, std::int64_t append_ms);  // events below the start of a partition
     Status compact(const log::Compact& compact, std::int64_t append_ms);
     std::vector<log::Compact> due_compactions(std::int64_t now_ms) const;
+
+    // rounds.cc. Errors end the process.
+    Status hide_keys(const log::Erase& erase, std::int64_t append_ms);
+    // At the end of their entry, with all of its batches.
+    Status hide_history(const log::Erase& tombstones, std::span<const log::BatchSection* const> batches,
+                        std::int64_t append_ms);
+    Status close_round(std::int64_t append_ms);  // if one is open
+    bool can_close(const ErasureRound& round) const;
 
     void recover();                                               // before reads begin
     void settle();                                                // adopts, unlinks and begins what is due
@@ -68,7 +78,11 @@ class Applier::Rewrites {
     log::PartitionLog* find(const Place& place) const;
     Compaction compaction_of(const Stream& stream, std::int64_t now_ms) const;
     void add(Stream& stream, PartitionNo partition, log::Removal removal, std::int64_t append_ms);
+    Result<std::shared_ptr<const log::HiddenRecords>> hidden_in(const Place& place) const;
     void show(const Place& place);
+    Result<ErasureRound> join_round(Stream& table, std::size_t keys, std::int64_t append_ms);
+    bool waits_for_build(ObjectId table) const;
+    Status give_tombstones_to_round(ObjectId table);
     std::uint64_t free_bytes() const;
     std::uint64_t free_bytes_min() const;
     void begin(const Place& place, std::uint64_t free_bytes_left);

@@ -5,6 +5,7 @@
 #include "apply/erasing/purge.h"
 #include "base/format_rules.h"
 #include "definitions/tables.h"
+#include "flow/row_indexes.h"
 #include "obs/log.h"
 
 #include <algorithm>
@@ -198,7 +199,7 @@ Result<bool> Applier::Upkeep::work_on_tables(std::uint64_t free_bytes) {
         }
         return true;
     }
-    return false;
+    return work_on_indexes(spare_bytes > 0);  // last, because a compaction's copy has no indexes
 }
 
 // Measures only outside of transactions, because SQLite fails one that has read a damaged page.
@@ -227,6 +228,9 @@ Status Applier::Upkeep::measure() {
             if (const auto measured = tree_bytes(database, tree, rows); measured && rows > 0) bytes += measured.value();
         }
         self_.views_.at(id)->stored_bytes = static_cast<std::uint64_t>(bytes);
+        for (const RowIndex& index :
+             sampled_rows_.contains(id) ? TRY(read_row_indexes(*self_.database_, table)) : std::vector<RowIndex>())
+            if (const auto measured = tree_bytes(database, index.name, rows); measured) bytes += measured.value();
         bytes += static_cast<std::int64_t>(TRY(self_.state_.live_bytes(object_key(stream::state_owner_letter, id))));
         if (const auto late = uncounted_tree_bytes(database, late_table(id)); late) bytes += late.value();
         if (bytes == TRY(database.integer("SELECT bytes FROM _sizes WHERE view = ?1", id.packed()))) continue;

@@ -11,7 +11,8 @@ Applier::Build::Build(Applier& applier, View& view, LogIndex cursor)
     : applier_(applier),
       view_(view),
       cursor_(cursor),
-      batches_(applier.disk_, applier.options_.dir, view.partitions_read()) {
+      batches_(applier.disk_, applier.options_.dir, view.partitions_read()),
+      files_(applier.flows_->open_column_batches()) {
     const auto add = [this](Stream* stream, LogIndex after) {
         const std::size_t partitions = stream->partitions.size();
         inputs_.push_back({stream, JournalWalk(applier_.disk_, stream->dir, stream->journal->state(), after),
@@ -93,7 +94,7 @@ Result<bool> Applier::Build::feed(std::int64_t until_us, LogIndex before) {
 }
 
 Status Applier::Build::feed_index(LogIndex index) {
-    Flows::Entry entry{.index = index, .stored = &batches_};
+    Flows::Entry entry{.index = index, .stored = &batches_, .files = files_.get()};
     for (std::size_t i = 0; i < inputs_.size(); i++) {
         Input& input = inputs_[i];
         const Stream& stream = *input.stream;

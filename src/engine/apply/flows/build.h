@@ -57,6 +57,7 @@ class Applier::Build {
     bool looked_back_ = false;
     std::vector<Input> inputs_;  // those of the view, then its tables
     StoredBatches batches_;
+    std::shared_ptr<query::ColumnBatches> files_;
     std::uint64_t fed_ = 0;
     std::uint64_t fed_before_ = 0;                                 // the last feed()
     std::uint64_t fed_at_first_ = 0, left_at_first_ = UINT64_MAX;  // by the first feed()

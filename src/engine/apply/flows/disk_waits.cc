@@ -11,6 +11,9 @@
 //
 // A replay that finds the StopFlow in the log skips at once, because the disk may still hold the first attempt.
 //
+// Older formats have no StopFlow, and a leader takes no DROP until it has applied its whole log. So if no other node
+// can lead, it stops the flow without an entry. Its followers go on waiting for the DROP.
+//
 // Each node keeps the results that it had got to, so only the leader that has stopped a flow shows them.
 #include "apply/disk_space.h"
 #include "apply/flows/flows.h"
@@ -108,7 +111,7 @@ Status Applier::Flows::skip_if_stopped_later(View& view) {
 }
 
 void Applier::Flows::skip(View& view, LogIndex through) {
-    CHECK(through > self_.applied());
+    CHECK(through >= self_.applied());
     skips_through_ = std::max(skips_through_, through);
     for (View* skipped : with_flows_behind(view))
         skipped->is_skipped = true;
@@ -176,7 +179,12 @@ Status Applier::Flows::wait_for_room(View& view, std::uint64_t next_bytes) {
         const std::int64_t now_us = self_.clock_.monotonic_us();
         if (now_us < stop_at_us || (is_storing && now_us < began_us + stop_despite_checkpoint_us)) continue;
         stop_at_us = now_us + stop_after_us;
-        if (!is_filled_by_others) self_.outputs_.flow_must_stop({view.id, self_.applied()}, ends.last_append_ms);
+        if (is_filled_by_others || !self_.outputs_.flow_must_stop({view.id, self_.applied()}, ends.last_append_ms))
+            continue;
+        stopped_alone_.push_back(view.id);
+        const LogIndex last = awaited.queue->empty() ? self_.applied() : awaited.queue->back().index;
+        skip(view, std::max(last, self_.database_->index_at_start()));  // entries up to there took it for a live one
+        return {};
     }
 }
 
@@ -244,13 +252,17 @@ Status Applier::Flows::stop_for_disk(View& view, const std::string& leader) {
     return {};
 }
 
-void Applier::Flows::end_skips() {
-    if (!skips() || self_.applied() < skips_through_) return;
+Status Applier::Flows::end_skips() {
+    if (!skips() || self_.applied() < skips_through_) return {};
     skips_through_ = {};
+    for (const ObjectId id : std::exchange(stopped_alone_, {}))
+        if (const auto found = self_.views_.find(id); found != self_.views_.end())
+            TRY(stop_for_disk(*found->second, ""));
     for (auto& [id, view] : self_.views_) {
         if (std::exchange(view->is_skipped, false) && !view->stopped())
             self_.stop_view(*view, "this node had no room for its results, and its DROP was refused. DROP it again");
     }
+    return {};
 }
 
 // A replay may have begun to skip a derived stream at another event than the process before, whose ends view.db has.

@@ -7,6 +7,7 @@
 //   links.cc          creating and dropping flows, and what they depend on
 //   step.cc           the step, and the turns of builds
 //   build.cc          the entries that a new flow has missed
+//   column_reads.cc   stored events that come from column files
 //   disk_waits.cc     flows that make more of one entry than the disk has room for
 //   readers.cc        flows that follow the rows of tables and views
 //   change_streams.cc streams of changes whose source gets another definition
@@ -16,6 +17,7 @@
 //   refreshed.cc      views whose rows the leader computes
 //   partial_joins.cc  flows that have joined events with a table that was being loaded again
 //   unmatched.cc      events without a partner that are tried again
+//   holding.cc        rows that KEEP has removed, and that sinks have yet to write
 //   table_storage.cc  where the rows of tables are stored
 //
 // The files of altering/ have its methods for changed definitions, erasing/ those for DELETE, and
@@ -26,7 +28,9 @@
 #include "apply/detail/state.h"
 #include "apply/queued_drops.h"
 #include "definitions/registry.h"
+#include "definitions/sink_holds.h"
 #include "durable/stored_events.h"
+#include "flow/held_rows.h"
 #include "flow/omissions.h"
 #include "flow/overlong_texts.h"
 #include "planner/flow_plan.h"
@@ -43,6 +47,10 @@
 #include <string>
 #include <string_view>
 #include <vector>
+
+namespace weir::query {
+class ColumnBatches;
+}
 
 namespace weir::apply {
 
@@ -63,6 +71,7 @@ class Applier::Flows {
         LogIndex index;
         std::int64_t append_ms = 0;
         StoredBatches* stored = nullptr;
+        query::ColumnBatches* files = nullptr;  // null: only the log is read
         std::map<ObjectId, std::vector<Batch>> batches = {};
         std::size_t kept_bytes = 0;  // owned, decoded and inflated
     };
@@ -163,12 +172,16 @@ class Applier::Flows {
     Status make_live(View& view);
     Status catch_up_builds(Format next);  // before format 7 or a later one comes into force
 
+    // ---- column_reads.cc
+
+    std::shared_ptr<query::ColumnBatches> open_column_batches() const;
+
     // ---- disk_waits.cc. Errors end the process.
 
     void begin_growth(std::uint64_t event_bytes);  // of an entry, or of one that a build reads
     Status stop_for_disk(View& view, const std::string& leader);
     bool skips() const { return skips_through_.value != 0; }  // no checkpoint may have a skipped flow
-    void end_skips();                                         // after each entry
+    Status end_skips();                                       // after each entry
     void end_replay();
 
     // ---- readers.cc. Errors end the process.
@@ -204,7 +217,8 @@ class Applier::Flows {
 
     // ---- erase.cc. Errors end the process.
 
-    Status erase(View& view, const log::Erase& erase);  // it is not being built
+    Status erase(View& view, const log::Erase& erase);                            // it is not being built
+    Result<std::int64_t> erase_whole_keys(View& table, const log::Erase& erase);  // returns the number of rows
     // What flows keep of events that were removed: late rows, and events that wait.
     Status forget_events(const log::Remove& removed);
 
@@ -212,6 +226,27 @@ class Applier::Flows {
 
     Status retract(const log::Retract& retract, const std::function<Status(const log::Remove&)>& remove);
     Status note_earlier_deletions();  // in the entry that puts format 11 in force
+
+    // ---- erasures.cc
+
+    Status inherit_erasures(const View& old, View& next);  // errors end the process
+    // Before a replacement. Errors are answers, except io and disk_full.
+    Status check_erasures_stay(View& old, const sql::CreateView& create, const FlowPlan& plan);
+
+    // ---- holding.cc. Errors end the process.
+
+    HeldRows held_rows;
+    void note_changed_objects() {
+        keyed_sinks_.reset();
+        has_hold_news_ = true;
+    }
+    // These two come before rows leave view.db. The first returns whether it holds those with smaller keys, and the
+    // second whether it will hold this one, and then remove it.
+    Result<bool> hold_rows_before(View& view, const std::string& key);
+    Result<bool> note_gone_row(View& view, std::string_view key);
+    // After hand_over(). `next` has taken over the old rows of the windows before `kept_before_ms`.
+    Status pass_held_rows(View& old, View& next, std::int64_t kept_before_ms);
+    Status release_held_rows();  // after each entry
 
     // ---- restored.cc. Errors end the process.
 
@@ -358,6 +393,26 @@ class Applier::Flows {
     static void keep_results_so_far(View& view);
     Status note_changed_partners(const View& source);  // its rows change without an event
 
+    Status note_erasure(const log::Retract& retract);
+    Status remember_hashes(View& flow, std::span<const record::Fingerprint> hashes);
+    Status read_until(Stream& stream, View& reader, std::int64_t append_ms, const OnEvents& on_rows);
+    Status probe_windows(View& view, std::int64_t append_ms, const OnSeedRow& on_row);
+    Status probe_rows(View& view, std::int64_t append_ms, const OnSeedRow& on_row, const stream::IsErased& is_erased);
+    Status find_erased(View& flow, bool only_present_groups);
+    static std::int64_t unsearchable_until_ms(const View& flow, std::span<View* const> chain);
+    // Returns a reason with its advice, or "". `chain`: the flows that are rebuilt. A new column gets values only in
+    // the present groups.
+    Result<std::string> why_erased_rows_return(View& flow, std::span<View* const> chain,
+                                               bool only_present_groups = false);
+
+    bool holds_rows(const View& view);
+    Status hold_selected(View& view, const std::string& select, std::span<const std::string> keys);
+    Status hold_expired_groups(View& rollup);
+    Status hold_expired_windows(View& view);
+    Status erase_held_rows(const View& view, const stream::IsErased& is_erased);
+    Status hold_anew(std::span<View* const> flows);  // before they are computed again
+    Result<std::int64_t> last_lost_ms(const View& old, const View& next);
+
     Status list_keys(View& view);
     Status erase_rows(View& view, const log::Erase& erase, const stream::IsErased& is_erased);
     Status erase_late_rows(View& view, const stream::IsErased& is_erased);
@@ -399,6 +454,9 @@ class Applier::Flows {
     stream::Timeline::Options timeline_options(const View& view, const std::string& name) const;
 
     Status read(Stream& stream, Entry& entry, View& reader, bool wants_records, const OnRows& on_rows);
+    Result<std::string_view> stored_batch(Stream& stream, Entry& entry, const log::JournalBatch& batch);
+    Result<std::int64_t> read_column_files(Stream& stream, Entry& entry, View& reader, const log::JournalBatch& batch,
+                                           const OnRows& on_rows);
     Status decode(Stream& stream, Entry& entry, View& reader, Batch& batch, BatchParts& parts);
     WantedColumns wanted_by(std::span<View* const> readers, const Stream& stream, const record::Schema& schema) const;
     Status aggregate(View& view, const stream::PartitionRows& rows);
@@ -424,6 +482,8 @@ class Applier::Flows {
     std::set<ObjectId> timed_;      // the row views that read the clock, and the rollups
     std::set<ObjectId> migrating_;  // the tables whose rows are on their way to format 6
     record::ColumnBatch columns_;
+    std::vector<std::uint32_t> first_rows_;  // 0, 1, 2 ...
+    std::shared_ptr<std::size_t> held_column_bytes_ = std::make_shared<std::size_t>(0);
     const View* seeded_ = nullptr;         // by seed(), right now
     std::set<std::string> seeds_;          // tables of view.db
     std::vector<WidenedFlow> widened_;     // between alter() and restate()
@@ -435,9 +495,13 @@ class Applier::Flows {
     std::uint64_t growth_turn_ = 0;        // counts the calls of begin_growth()
     std::uint64_t turn_event_bytes_ = 0;
     std::uint64_t measured_commit_ = 0, committed_bytes_ = 0;  // see uncommitted_bytes()
+    std::vector<ObjectId> stopped_alone_;                      // skipped flows that no entry will stop
     LogIndex skips_through_;                // the entry that ends the last of the skipped flows; 0: there are none
     std::set<ObjectId> stopped_in_replay_;  // by StopFlow
     QueuedEnds replayed_ends_;
+    std::optional<KeyedSinks> keyed_sinks_;  // none: a catalog object has changed since
+    std::vector<std::string> expired_keys_;  // of the rollup whose entry is ending
+    bool has_hold_news_ = false;             // in this entry
     bool build_is_behind_ = false;
     bool busy_ = false;  // an entry was applied since the last slice of a build
 };

@@ -89,6 +89,7 @@ Status Applier::Flows::add_to_rollup(View& rollup, const View& source, const str
     rollup.overflows.stream = source.inputs.at(0)->def->id;
     stream::AggregationPlan plan = source.plan.aggregation;
     plan.keep_ms = -1;
+    plan.cache_bytes = limits::views_cache_bytes;
     plan.shared_cache = nullptr;
     plan.drafts = nullptr;
     const std::unique_ptr<stream::Operator> parts = TRY(

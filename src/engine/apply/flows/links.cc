@@ -118,7 +118,9 @@ Status Applier::Flows::open(View& view, FlowPlan plan) {
         case FlowType::aggregation: {
             stream::AggregationPlan& aggregation = plan.view.aggregation;
             aggregation.groups_max = self_.options_.groups_max;
+            aggregation.cache_bytes = std::max(aggregation.cache_bytes, self_.options_.views_cache_bytes);
             aggregation.shared_cache = self_.view_cache_;
+            aggregation.fingerprint_key = self_.options_.fingerprint_key;
             aggregation.drafts = &self_.drafts_;
             view.op =
                 TRY(stream::open_aggregation(plan.joins.schema, aggregation, self_.drafts_, object_key('o', view.id)));
@@ -378,6 +380,8 @@ ViewRecord Applier::Flows::record_of(const View& view) {
     record.history.has_inherited_flush = view.history.has_inherited_flush;
     record.history.kept_results = view.history.kept_results;
     record.history.has_erased_groups = view.history.has_erased_groups;
+    record.history.erased_ms = view.history.erased_ms;
+    record.history.erased_hashes = view.history.erased_hashes;
     record.history.purged_through_ms = view.history.purged_through_ms;
     if (view.is_plain_view()) return record;
     record.kind = view.kind;

@@ -30,6 +30,7 @@ Status Applier::Flows::end_row_entry(View& view, std::int64_t append_ms) {
     const std::int64_t watermark_ms = source != nullptr && source->op ? source->op->least_watermark_ms() : INT64_MIN;
     const OversizedGroups::Summary oversized = view.rows->oversized().summary();
     TRY(after_telling(view, view.rows->end_entry(append_ms, watermark_ms)));
+    TRY(hold_expired_groups(view));
     if (view.rows->oversized().summary() != oversized) self_.tell_view(view);
     if (!self_.writes_rows()) (void)view.rows->take_cost();  // view.db has it already
     if (!timed_.contains(view.id)) return {};

@@ -83,6 +83,7 @@ Status Applier::Flows::step(View& view, Entry& entry) {
     const record::OverflowScope counting(view.overflow_count(self_.writes_rows()));
     if (view.build) begin_growth(0);
     if (!view.stopped()) TRY(run(view, entry));
+    TRY(hold_expired_windows(view));
     return publish(view);
 }
 
@@ -161,12 +162,17 @@ Status Applier::Flows::read(Stream& stream, Entry& entry, View& reader, bool wan
         const log::PartitionLog& log = stream.partition(batch.place.partition);
         if (batch.place.base_offset + batch.place.count <= log.start_offset()) continue;
         std::string_view bytes = batch.bytes;
+        std::int64_t from = log.start_offset();
         if (bytes.empty()) {
-            if (log.state().end_offset <= batch.place.base_offset) TRY(self_.flush_logs());
-            bytes = TRY(entry.stored->at(*stream.def, batch.place.partition, log.state(), batch.place.base_offset));
+            if (!wants_records) from = TRY(read_column_files(stream, entry, reader, batch.place, on_rows));
+            if (from == batch.place.base_offset + batch.place.count) {
+                if (!reader.late.empty()) TRY(keep_late(reader, TRY(stored_batch(stream, entry, batch.place))));
+                continue;
+            }
+            bytes = TRY(stored_batch(stream, entry, batch.place));
         }
         if (bytes.empty()) continue;  // all of its events were removed
-        if (reader.is_skipped) break;
+        if (reader.is_skipped) return keep_late(reader, bytes);
         if (reader.build) turn_event_bytes_ += record::plain_size(TRY(record::read_batch(bytes)));
         if (wants_records || (batch.carried == nullptr && !batch.decoded)) TRY(inflate_once(batch, entry.kept_bytes));
         if (!batch.inflated.empty()) bytes = batch.inflated;
@@ -175,7 +181,7 @@ Status Applier::Flows::read(Stream& stream, Entry& entry, View& reader, bool wan
             place_of_batch(reader.semantics, *stream.def, batch.place, entry.index, entry.append_ms);
         if (planned != reader.planned_columns.end())
             place.missing_times = missing_times_of(reader.semantics, *stream.def, planned->second);
-        BatchParts parts(place, log.start_offset(), bytes, wants_records, on_rows);
+        BatchParts parts(place, from, bytes, wants_records, on_rows);
         if (planned != reader.planned_columns.end()) {
             TRY(parts.decode(stream.decoder, planned->second, columns_,
                              wanted_by(std::array{&reader}, stream, planned->second)));

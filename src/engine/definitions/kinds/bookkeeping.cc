@@ -1,5 +1,6 @@
 // The objects in which apply records its own work: the last deletions, and the state of each refreshed view.
 #include "base/limits.h"
+#include "definitions/erased_keys.h"
 #include "definitions/kinds/kinds.h"
 #include "definitions/tables.h"
 
@@ -17,6 +18,18 @@ CatalogKinds deletion_kinds() {
                          {.name = "stream", .bytes_max = 20}},  // the id under which sys.changes lists it
              .count_max = 100,
              .bytes_max = 16 * limits::mib,
+             .is_bookkeeping = true},
+            {.name = erasure_round_kind_name,
+             .noun = "round of erasure",
+             .nouns = "rounds of erasure",
+             .members = {{.name = "last_deletion", .bytes_max = 20},
+                         {.name = "closed_at", .bytes_max = 20},
+                         {.name = "tables", .bytes_max = limits::mib},
+                         {.name = "keys", .bytes_max = 20},
+                         {.name = "since", .bytes_max = 20},
+                         {.name = "erased_before", .bytes_max = 20}},
+             .count_max = 1,
+             .bytes_max = 2 * limits::mib,
              .is_bookkeeping = true}};
 }
 

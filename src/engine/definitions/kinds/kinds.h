@@ -18,6 +18,7 @@ CatalogKinds key_kinds();
 CatalogKinds connection_kinds();
 CatalogKinds archive_kinds();
 CatalogKinds masked_name_kinds();
+CatalogKinds index_kinds();
 CatalogKinds registry_kinds();   // in definitions/registry.cc
 CatalogKinds directory_kinds();  // of shards, in definitions/claims.cc
 CatalogKinds undo_kinds();       // in definitions/undo_step.cc

@@ -229,6 +229,25 @@ class JoinSlice {
         return &counts->second;
     }
 
+    // The step's `count` is what any key may compare. A view of older SEMANTICS has none.
+    std::uint64_t compared_max(RowCounts rows) const {
+        const std::uint64_t least =
+            step_.plan.count > 0 ? step_.plan.count : compared_pairs_factor * join_.key_pairs_max;
+        return std::max(least, compared_pairs_factor * row_pairs_max * (rows[0] + rows[1]));
+    }
+
+    // Without ranges all pairs of a key are compared, so their number is known before the slice compares any.
+    Status set_costly_keys_aside(const std::vector<Slots>& all) {
+        if (join_.ranges || step_.plan.count == 0 || !sets_keys_aside_) return {};
+        for (const auto& [key, more] : growth_of(all)) {
+            if (more <= 0) continue;
+            RowCounts rows = TRY(read_counts(concat(step_.prefix, "n", key)));
+            rows[side_] += static_cast<std::uint64_t>(more);
+            if (rows[0] * rows[1] > compared_max(rows)) TRY(set_aside(key));
+        }
+        return {};
+    }
+
     Status count_pairs_of(const std::string& key, Pairs lost, Pairs won) {
         KeyCounts& counts = *TRY(counts_of(key));
         const std::uint64_t pairs_max =
@@ -242,8 +261,8 @@ class JoinSlice {
                                    " rows with one join key, and the limit is ", limit, what));
         };
         counts.pairs.compared += won.compared - lost.compared;
-        if (won.compared > lost.compared && counts.pairs.compared > compared_pairs_factor * pairs_max)
-            TRY(beyond(compared_pairs_factor * pairs_max, " comparisons of them"));
+        if (won.compared > lost.compared && counts.pairs.compared > compared_max(counts.rows))
+            TRY(beyond(compared_max(counts.rows), " comparisons of them"));
         if (join_.kind != Kind::pairs) return {};
         counts.pairs.passing += won.passing - lost.passing;
         view_pairs_ += won.passing - lost.passing;
@@ -355,7 +374,7 @@ class JoinSlice {
     // ---- A row has any number of partners
 
     Status change_rows(std::span<RowChange> changes, std::vector<Slots>& slots) {
-        if (!join_.counts_passing) TRY(count_rows(changes, slots));
+        TRY(join_.counts_passing ? set_costly_keys_aside(slots) : count_rows(changes, slots));
         for (std::size_t i = 0; i < changes.size(); ++i) {
             if (join_.counts_passing) TRY(take_rows_aside(changes[i], slots[i]));
             if (changes[i].before.empty() && changes[i].after.empty()) continue;

@@ -2,6 +2,7 @@
 
 #include "base/arrival_order.h"
 #include "base/ascii.h"
+#include "log/hidden_records.h"
 #include "query/cut_watch.h"
 #include "query/view_db.h"
 #include "record/json_look_up.h"
@@ -75,9 +76,10 @@ store::Value truth_of_piece(const record::JsonPiece& piece) {
                                                      : store::Value::null();
 }
 
-store::Value json_of_piece(const record::JsonPiece& piece, std::string& scratch) {
-    if (piece.kind == record::JsonPiece::Kind::absent) return store::Value::null();
-    return store::Value::of(std::string_view(scratch = record::compact_json(piece.raw)));
+Vector slice_of(Vector values, std::int64_t first_row, std::size_t rows) {
+    values.codes.erase(values.codes.begin(), values.codes.begin() + first_row);
+    values.codes.resize(rows);
+    return values;
 }
 
 const Selection& every_row() {
@@ -100,6 +102,8 @@ std::size_t Block::memory_bytes() const {
     std::size_t bytes = groups.bytes.capacity();
     for (const PackedBlock& each : packed)
         bytes += each.row_bytes;
+    for (const Block& same : above)
+        bytes += same.peak_bytes;
     for (const auto* vectors : {&inputs, &terms})
         for (const std::optional<Vector>& each : *vectors)
             bytes += each ? each->memory_bytes() : 0;
@@ -157,6 +161,9 @@ BlockReader::BlockReader(StreamTableParts parts, std::vector<store::SourceColumn
 BlockReader::BlockReader(std::shared_ptr<const SourceRows> source, std::vector<std::size_t> needed)
     : needed_(std::move(needed)), index_search_(literals_), source_(std::move(source)) {}
 
+BlockReader::BlockReader(std::size_t inputs, std::vector<std::size_t> needed)
+    : needed_(std::move(needed)), index_search_(literals_), fed_inputs_(inputs) {}
+
 std::deque<Stretch> BlockReader::stretches() const {
     const bool reads_events = !std::ranges::all_of(needed_, [this](std::size_t input) { return is_position(input); });
     std::deque<Stretch> all;
@@ -176,6 +183,7 @@ std::deque<Stretch> BlockReader::stretches() const {
             const std::string dir = columns_dir(parts_.shard_dir, parts_.stream->id, of.partition);
             for (const ColumnFileName& file : list_column_files(*parts_.disk, dir)) {
                 if (file.columns / columns_per_revision != parts_.stream->schema.revision) continue;
+                if (of.bound.hidden != nullptr && file.from < of.bound.hidden->below) continue;
                 if (file.stamp != stamp_of(rewritten, file.from, file.to) ||
                     (!reads_events && file.stamp == 0 && file.from >= of.gaps_below))
                     continue;
@@ -197,7 +205,7 @@ Result<ColumnFile> BlockReader::open_file(PartitionNo partition, const ColumnFil
 }
 
 bool BlockReader::may_read_log(const Stretch& stretch) const {
-    if (!stretch.file) return !source_;
+    if (!stretch.file) return !source_ && !stretch.fed;
     const auto file = open_file(stretch.partition, *stretch.file);
     return !file || !std::ranges::all_of(needed_, [&](std::size_t input) {
         return is_position(input) ||
@@ -207,7 +215,7 @@ bool BlockReader::may_read_log(const Stretch& stretch) const {
 
 Status BlockReader::open(Block& block) const {
     const Stretch& stretch = block.stretch;
-    block.inputs.resize(source_ ? source_->outputs.size() : keys_.size());
+    block.inputs.resize(stretch.fed ? fed_inputs_ : source_ ? source_->outputs.size() : keys_.size());
     if (stretch.file) {
         auto file = open_file(stretch.partition, *stretch.file);
         if (file)
@@ -217,7 +225,7 @@ Status BlockReader::open(Block& block) const {
     }
     if (!std::ranges::all_of(bounds_, [&](const Bound& bound) { return may_pass(block, bound); })) return {};
     block.rows.assign(every_row().begin(), every_row().begin() + static_cast<std::ptrdiff_t>(stretch.rows()));
-    if (source_) return {};
+    if (source_ || stretch.fed) return {};
     if (block.file && stretch.file) {
         if (!block.file->has_gaps()) return {};
         if (const auto offsets = block.file->read_offsets()) {
@@ -273,9 +281,7 @@ Status BlockReader::load_from_source(Block& block, std::size_t input) const {
     const std::size_t number = source_->block_of(static_cast<std::size_t>(block.stretch.from));
     Vector values = TRY(source_->read(number, source_->outputs[input]));
     const std::int64_t first_row = block.stretch.from - static_cast<std::int64_t>(source_->start_of(number));
-    values.codes.erase(values.codes.begin(), values.codes.begin() + first_row);
-    values.codes.resize(block.stretch.rows());
-    block.inputs[input] = std::move(values);
+    block.inputs[input] = slice_of(std::move(values), first_row, block.stretch.rows());
     return {};
 }
 
@@ -326,7 +332,13 @@ Status BlockReader::add_long_texts(Block& block, std::size_t input, std::span<co
 }
 
 Status BlockReader::load(Block& block, std::span<const std::size_t> inputs) const {
+    const Stretch& stretch = block.stretch;
     for (const std::size_t input : inputs) {
+        if (stretch.fed) {
+            if (const std::optional<Vector>& values = stretch.fed->inputs[input]; values && !block.inputs[input])
+                block.inputs[input] = slice_of(*values, stretch.from - stretch.fed_from, stretch.rows());
+            continue;
+        }
         if (block.inputs[input] || is_from_journal(input) || is_looked_up(input) || block.rows.empty()) continue;
         if (source_)
             TRY(load_from_source(block, input));
@@ -381,7 +393,7 @@ Status BlockReader::read_log(Block& block, std::span<const std::size_t> inputs) 
                     piece = find_in_document(*reader.inner, piece, padded_inner);
                 if (piece.kind == record::JsonPiece::Kind::malformed) return Error{Errc::unsupported, "malformed JSON"};
                 value = reader.is_truth  ? truth_of_piece(piece)
-                        : reader.is_json ? json_of_piece(piece, scratch)
+                        : reader.is_json ? store::json_of_piece(piece, scratch)
                                          : store::value_of_piece(piece, scratch);
             }
             vector->codes[row] = vector->append(value);
@@ -429,10 +441,11 @@ BlockQueue::BlockQueue(std::shared_ptr<const BlockReader> reader, Options option
       bytes_max_(options.bytes_max),
       go_on_(std::move(go_on)),
       work_(std::move(work)),
+      feed_(std::move(options.feed)),
       stretches_(reader_->stretches()),
       rows_max_(options.is_streamed ? streamed_rows_first : parquet::group_rows_max),
       // The journal can only be read forwards. Opening it for each block only pays if that saves searching.
-      is_reversed_(options.is_reversed &&
+      is_reversed_(options.is_reversed && !feed_ &&
                    (reader_->searches_text() || std::ranges::none_of(reader_->needed(), [this](std::size_t input) {
                         return reader_->is_from_journal(input);
                     }))) {}
@@ -475,13 +488,29 @@ void BlockQueue::work_ahead(Ahead& ahead, std::size_t thread, std::function<Stat
     ahead.done.set_value();
 }
 
+Result<bool> BlockQueue::has_stretch() {
+    if (!stretches_.empty() || !feed_) return !stretches_.empty();
+    const auto fed = std::make_shared<const FedRows>(TRY(feed_()));
+    if (fed->rows == 0) {
+        feed_ = {};
+        return false;
+    }
+    const std::int64_t from = std::exchange(fed_rows_, fed_rows_ + static_cast<std::int64_t>(fed->rows));
+    stretches_.push_back({.from = from, .to = fed_rows_, .fed = fed, .fed_from = from});
+    std::size_t bytes = 0;
+    for (const std::optional<Vector>& values : fed->inputs)
+        bytes += values ? values->memory_bytes() : 0;
+    largest_bytes_ = std::max(largest_bytes_, 2 * bytes);  // its block copies them
+    return true;
+}
+
 // The number of blocks ahead begins low, because their size is unknown and a LIMIT may need none of them. A block is
 // taken to need twice the memory that the largest one had.
-void BlockQueue::post_blocks() {
+Status BlockQueue::post_blocks() {
     const std::size_t others = threads_ == nullptr ? 0 : threads_->count();
     const std::size_t fitting = std::max<std::size_t>(bytes_max_ / (2 * largest_bytes_ + limits::mib), 1);
     ahead_max_ = others == 0 ? 1 : std::min({2 * ahead_max_, 2 * (others + 1), fitting});
-    while (ahead_.size() < ahead_max_ && !stretches_.empty()) {
+    while (ahead_.size() < ahead_max_ && TRY(has_stretch())) {
         const auto ahead = ahead_.emplace_back(std::make_shared<Ahead>());
         ahead->block.stretch = cut();
         if (ahead_.size() == 1) continue;
@@ -494,6 +523,7 @@ void BlockQueue::post_blocks() {
             });
         });
     }
+    return {};
 }
 
 // Works on later blocks until then.
@@ -518,7 +548,7 @@ Result<bool> BlockQueue::next(Block& block) {
         rows_max_ = std::min(std::max(rows_max_, block.stretch.rows() * 2), parquet::group_rows_max);
     largest_bytes_ = std::max(largest_bytes_, block.peak_bytes);
     block = {};
-    post_blocks();
+    TRY(post_blocks());
     if (ahead_.empty()) return false;
     const std::shared_ptr<Ahead> first = ahead_.front();
     const bool was_ahead = first->is_taken.exchange(true);

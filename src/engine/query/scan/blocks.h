@@ -32,12 +32,22 @@ namespace weir::query {
 
 constexpr std::size_t block_text_bytes_max = 32 * limits::mib;  // above: Errc::overloaded, and the block is split
 
+// Rows that come from a Feed. They have all inputs that the pass may read, except those of lookups.
+struct FedRows {
+    std::size_t rows = 0;
+    std::vector<std::optional<Vector>> inputs = {};
+};
+// Gives the next rows of a pass that reads no stream, or none at its end. Owner: the worker's main thread.
+using Feed = std::function<Result<FedRows>()>;
+
 // Rows of one partition that are all in one column file, or in none.
 struct Stretch {
     PartitionNo partition = 0;
     std::int64_t from = 0, to = 0;
     std::optional<ColumnFileName> file = std::nullopt;
     std::int64_t append_ms_min = INT64_MIN, append_ms_max = INT64_MAX;  // bounds of its rows, if they are known
+    std::shared_ptr<const FedRows> fed = {};                            // they are among these,
+    std::int64_t fed_from = 0;                                          // whose first has this number
     std::size_t rows() const { return static_cast<std::size_t>(to - from); }
     std::int64_t row_id(Code row) const { return std::int64_t{partition} << 48 | (from + row); }
 };
@@ -63,6 +73,7 @@ struct Block {
     std::vector<const Vector*> values = {};  // by term, of those that the pass asked for
     PartialGroups groups = {};
     std::vector<PackedBlock> packed = {};  // of a source
+    std::vector<Block> above = {};         // of a branch: the same rows, as the scan of all branches has them
     bool is_complete = false;              // it is filtered, and has its values or its groups
     std::size_t peak_bytes = 0;            // of its memory, once it is complete
 
@@ -97,6 +108,8 @@ class BlockReader {
                 std::vector<Bound> bounds, Literals literals);
     // Reads the rows of a source instead. Row numbers then take the place of offsets.
     BlockReader(std::shared_ptr<const SourceRows> source, std::vector<std::size_t> needed);
+    // Reads the rows of its queue's Feed instead, in the same way.
+    BlockReader(std::size_t inputs, std::vector<std::size_t> needed);
 
     const StreamTableParts& parts() const { return parts_; }
     const std::vector<std::size_t>& needed() const { return needed_; }
@@ -146,6 +159,7 @@ class BlockReader {
     IntegerRange times_;
     std::vector<std::vector<log::SegmentName>> rewritten_;  // by partition
     std::shared_ptr<const SourceRows> source_;
+    std::size_t fed_inputs_ = 0;
 };
 
 // Hands out a reader's blocks in order, while scan threads work on the next ones. Owner: the worker's main thread.
@@ -158,6 +172,7 @@ class BlockQueue {
         // anyway.
         bool is_streamed = false;
         bool is_reversed = false;
+        Feed feed = {};  // if the reader has no stretches of its own
     };
     // `work` runs on any thread, for each block that was opened ahead.
     BlockQueue(std::shared_ptr<const BlockReader> reader, Options options, std::function<Status()> go_on,
@@ -179,7 +194,8 @@ class BlockQueue {
         std::future<void> when_done = done.get_future();
     };
     Stretch cut();
-    void post_blocks();
+    Result<bool> has_stretch();
+    Status post_blocks();
     void work_ahead(Ahead& ahead, std::size_t thread, std::function<Status()> go_on) const;
     Status wait_for_first();
     void cancel();
@@ -192,6 +208,8 @@ class BlockQueue {
     const std::size_t bytes_max_;
     const std::function<Status()> go_on_;
     const std::function<Status(Block&)> work_;
+    Feed feed_;  // empty at its end
+    std::int64_t fed_rows_ = 0;
     std::deque<Stretch> stretches_;
     std::deque<std::shared_ptr<Ahead>> ahead_;
     std::size_t rows_max_;

@@ -28,7 +28,7 @@ namespace {
 
 constexpr std::size_t column_file_bytes_max = 24 * limits::mib;  // in memory
 constexpr std::size_t stored_text_bytes_max = 4 * limits::kib;   // a longer value is read from the log
-constexpr std::size_t stored_array_bytes_max = 256;              // one longer array leaves its column in the log
+constexpr std::size_t repeated_array_bytes_max = 256;            // of a member that a JSON column has too
 constexpr std::size_t watched_members_max = 256, stored_members_max = 100;
 
 // A column, or a member of a JSON column or of another member.
@@ -38,6 +38,7 @@ struct BuiltInput {
     std::array<parquet::ChunkBuilder, 4> by_type;  // integers, reals, texts, and marks for long texts
     parquet::ChunkBuilder truths;                  // of a member: where it is true or false
     bool is_stored = true, has_only_arrays = true, has_objects = false, has_texts = false;
+    bool is_json_column = false;  // of a member: a declared column has it, so one long array leaves it in the log
     std::size_t last_row = SIZE_MAX;
     // Most members are also declared columns. While one has had its column's value in every row, it builds nothing.
     BuiltInput* twin = nullptr;  // of each, the other
@@ -77,7 +78,7 @@ struct JsonRoot {
     bool is_json = true;  // in all rows so far
     record::MemberScanner scanner;
     std::vector<BuiltInput*> members;  // by the scanner's numbers
-    BuiltInput arrays;                 // the column itself, while it has only short arrays
+    BuiltInput arrays;                 // the column itself, while it has only arrays
 };
 
 // What the events of one shape have in a JSON column.
@@ -128,6 +129,7 @@ class ColumnFileBuilder {
             if (columns[c].sql_type == "BLOB") continue;
             (is_json ? roots_.emplace_back().column : plain_.emplace_back().column) = c;
             used_[c] = true;
+            if (static_cast<int>(c) == schema.time_column()) time_ = &plain_.back();
             unshaped_[c] = !shapes_ || !shapes_->reads(c);
             has_unshaped_ = has_unshaped_ || unshaped_[c];
             if (is_json && schema.columns[c].path.empty()) whole_event_ = c;
@@ -153,6 +155,7 @@ class ColumnFileBuilder {
             input.add(rows_, input.present);
         }
         add_series(event.bytes);
+        add_time_and_size(stored);
         unmeasured_bytes_ += event.bytes.size() + stored.key.size() + stored.headers.size() + 64;
         events_.push_back(static_cast<Code>(rows_++));
         if (unmeasured_bytes_ < 64 * limits::kib) return true;
@@ -187,6 +190,8 @@ class ColumnFileBuilder {
             store_input(input, {columns_[input.column].name});
         store_members();
         metadata_.emplace_back(truth_mark, "");
+        store_numbers(record_times_key(schema_), times_);
+        store_numbers(record_sizes_key(), sizes_);
         if (series_ && series_->values() > 0)
             metadata_.emplace_back(concat(InputKey(columns_[value_].name, {}).text, series_mark),
                                    store_chunk("series", parquet::Type::int64, series_->take(rows_)));
@@ -220,6 +225,19 @@ class ColumnFileBuilder {
             series_->add_number(rows_, *series);
         else
             series_.reset();
+    }
+
+    void add_time_and_size(const record::Record& stored) {
+        if (time_ == nullptr || time_->present.type != store::ValueType::integer ||
+            milliseconds_in(schema_.columns[time_->column], time_->present.integer) != stored.timestamp_ms)
+            times_.add_number(rows_, stored.timestamp_ms);
+        if (const std::size_t kib = (stored.value.size() + stored.key.size() + stored.headers.size()) / limits::kib)
+            sizes_.add_number(rows_, static_cast<std::int64_t>(kib));
+    }
+
+    void store_numbers(const InputKey& key, parquet::ChunkBuilder& numbers) {
+        metadata_.emplace_back(
+            key.text, numbers.values() == 0 ? "" : store_chunk(key.text, parquet::Type::int64, numbers.take(rows_)));
     }
 
     void read_by_walk(const record::StoredEvent& event) {
@@ -288,7 +306,7 @@ class ColumnFileBuilder {
 
     void walk_members(JsonRoot& root, const store::Value& json) {
         if (json.type == store::ValueType::null || !root.is_json) return;
-        if (!json.text.starts_with('[') || json.text.size() > stored_array_bytes_max) root.arrays.leave_in_log();
+        if (!json.text.starts_with('[')) root.arrays.leave_in_log();
         root.arrays.add(rows_, json);
         padded_.assign(json.text).append(record::JsonLookUp::padding_bytes, '\0');
         root.is_json = json.type == store::ValueType::text &&
@@ -298,6 +316,10 @@ class ColumnFileBuilder {
             BuiltInput& added = members_.emplace_back();
             added.column = root.column;
             added.path = root.scanner.path(root.members.size());
+            added.is_json_column =
+                std::ranges::any_of(roots_, [this, path = event_path_of(added)](const JsonRoot& other) {
+                    return other.column != value_ && schema_.columns[other.column].has_path(path);
+                });
             root.members.push_back(&added);
         }
         for (const auto& [number, value] : root.scanner.found())
@@ -315,9 +337,13 @@ class ColumnFileBuilder {
             add_to_member(member, value.kind == Kind::text ? store::Value::of(found.plain_text())
                                                            : store::Value::of(found.integer));
         } else if (value.kind == Kind::object ||
-                   (value.kind == Kind::array && (!member.is_stored || value.raw.size() > stored_array_bytes_max))) {
+                   (value.kind == Kind::array &&
+                    (!member.is_stored || (member.is_json_column && value.raw.size() > repeated_array_bytes_max)))) {
             member.leave_twin();
             member.leave_in_log();
+        } else if (value.kind == Kind::array && value.raw.size() > stored_text_bytes_max) {
+            member.leave_twin();
+            member.add(rows_, store::Value::of(value.raw));  // only marks the row
         } else {
             add_to_member(member, store::value_of_piece(value, scratch_));
             if (member.is_stored && (value.kind == Kind::yes || value.kind == Kind::no))
@@ -444,11 +470,16 @@ class ColumnFileBuilder {
         derive(chunk, {Prediction::Form::held_decimal, scaled->exponent}, std::to_string(bases_.back().chunk));
     }
 
-    void derive_member(const BuiltInput& member, std::size_t chunk) {
+    std::vector<record::PathStep> event_path_of(const BuiltInput& member) const {
         std::vector<record::PathStep> path;
         if (member.column != value_) path = schema_.columns[member.column].path;
         for (const std::string& name : member.path)
             path.push_back({name});
+        return path;
+    }
+
+    void derive_member(const BuiltInput& member, std::size_t chunk) {
+        const std::vector<record::PathStep> path = event_path_of(member);
         for (const StoredBase& base : bases_) {
             if (!base.column->has_path(path)) continue;
             for (const Prediction prediction : base.predictions_of(fields_[chunk].type)) {
@@ -481,6 +512,8 @@ class ColumnFileBuilder {
     std::deque<JsonRoot> roots_;
     std::optional<WordIndexBuilder> words_;
     std::optional<parquet::ChunkBuilder> series_{std::in_place};  // while all events are points of metrics
+    const BuiltInput* time_ = nullptr;                            // the EVENT TIME column
+    parquet::ChunkBuilder times_, sizes_;
     std::size_t rows_ = 0, unmeasured_bytes_ = 0, shaped_events_ = 0;
     Selection events_;  // the rows that are no gaps
     std::string padded_, scratch_;

@@ -79,6 +79,19 @@ InputKey::InputKey(std::string_view column, const std::vector<std::string>& path
         text += "." + sql::quoted_name(name);
 }
 
+// It also says whether a time may have been refused, because that changes the column and not the schema's revision.
+InputKey record_times_key(const record::Schema& schema) {
+    InputKey key("", {});
+    key.text = concat("times:", schema.time_column(), schema.lenient || schema.keeps_all() ? ":1" : ":0");
+    return key;
+}
+
+InputKey record_sizes_key() {
+    InputKey key("", {});
+    key.text = "sizes";
+    return key;
+}
+
 Result<ColumnFile> ColumnFile::open(os::Disk& disk, const std::string& dir, const ColumnFileName& name) {
     const std::shared_ptr<os::File> file = TRY(disk.open(dir + "/" + name.text(), os::OpenMode::read));
     ColumnFile out;

@@ -16,7 +16,7 @@
 //   "status"                  4      the number of the Parquet column; inputs with the same values share one
 //   "payload"."price"         5,6    a member has a column for each type of value that it has
 //   "payload"."coupon"               NULL in every row
-//   "payload"."items"         log    not stored: an object, a long array, or too rare
+//   "payload"."items"         log    not stored: an object, or too rare
 //   "payload".*                      every member of "payload" that is not listed is NULL in every row
 //
 // A member's true and false are stored as 1 and 0. What tells them from numbers is an input of its own:
@@ -24,7 +24,7 @@
 //   "payload"."paid"?         7      the text true or false where the member is that, and else NULL
 //   ?                                every other member is never true or false. Version 0.3 wrote neither key
 //
-// Short arrays are stored as their JSON text, like other text. So is a JSON column that has nothing else.
+// Arrays are stored as their JSON text, like other text. So is a JSON column that has nothing else.
 //
 //   "payload"."tags"[]               the member is an array wherever it is present, so -> gives what ->> does
 //
@@ -43,6 +43,11 @@
 //
 //   "_value"#                 11     the series of each event (store/metric_series.h)
 //
+// Builds of flows also need two things of the records (column_batches.h), which version 0.9 did not write:
+//
+//   times:0:1                 12     the timestamp, unless the EVENT TIME column has it. The key names that column
+//   sizes                     13     the whole KiB of the record, if it has any
+//
 // A file of version 2 may derive some columns from others (derived_values.h). Such a column stores only
 // its least and greatest value, for the statistics:
 //
@@ -57,6 +62,7 @@
 #include "query/scan/derived_values.h"
 #include "query/scan/vector.h"
 #include "query/stream_table.h"
+#include "record/subtypes.h"
 
 #include <cstddef>
 #include <cstdint>
@@ -107,6 +113,12 @@ struct InputKey {
     bool is_truth = false, is_json = false;  // see sql::PushedScan::Member
     std::string others;                      // of a member: the key of its column's other members
 };
+
+InputKey record_times_key(const record::Schema& schema);
+InputKey record_sizes_key();
+inline std::int64_t milliseconds_in(const record::Column& time, std::int64_t value) {
+    return time.has_microseconds() ? record::floor_milliseconds(value) : value;
+}
 
 class ColumnFile {
   public:

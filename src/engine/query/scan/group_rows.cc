@@ -217,7 +217,7 @@ class GroupRows final : public store::Scan {
         const HashRange range = ranges_.back();
         ranges_.pop_back();
         const bool has_keys = has_output(GroupOutputKind::key);
-        std::vector<GroupsPtr> all(has_keys ? group_partitions : 1);
+        std::vector<GroupsPtr> all(has_keys && !scan_.keeps_first_order ? group_partitions : 1);
         if (!has_keys) all[0] = make_groups(range);
         const bool fits = TRY(group_stream(range, all));
         blocks_.reset();

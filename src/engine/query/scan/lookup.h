@@ -16,8 +16,11 @@ namespace weir::query {
 
 class LookupTable {
   public:
-    // `takes_text`: by key, whether SQLite compares two texts there without converting them to numbers.
-    LookupTable(const std::vector<bool>& takes_text, std::size_t columns, record::FingerprintKey seed);
+    using Kind = sql::PushedScan::Lookup::Kind;
+
+    // `takes_text`: by key, whether SQLite compares two texts there without converting them to numbers. Only a join
+    // refuses keys that repeat or need converting.
+    LookupTable(Kind kind, const std::vector<bool>& takes_text, std::size_t columns, record::FingerprintKey seed);
 
     // `rows` have the keys, and then the columns. Errors: unsupported (a key repeats or needs converting, or the table
     // needs more than `bytes_max`); those of `rows`.
@@ -29,6 +32,10 @@ class LookupTable {
     // Returns a column of the partners of `rows`. It stops early when its texts have more than `bytes_max`.
     Vector column(std::size_t index, const std::vector<std::uint32_t>& partners, const Selection& rows,
                   std::size_t bytes_max) const;
+    // Returns the result of EXISTS, IN or NOT IN, from the partners that find() gave for `key`.
+    Vector truths(const Vector& key, const std::vector<std::uint32_t>& partners, const Selection& rows) const;
+    // Whether the only key holds numbers where `values` do, or text where they do.
+    bool is_like(const Vector& values) const;
 
   private:
     struct Key {
@@ -39,10 +46,17 @@ class LookupTable {
         std::vector<std::uint32_t> ids = {0};  // by partner: the number of its value plus 1, or 0 for NULL
     };
 
+    void list_integers(std::size_t bytes_max);
+
+    const Kind kind_;
     const record::FingerprintKey seed_;
     std::vector<Key> keys_;
     KeyTable rows_;
     std::vector<Column> columns_;
+    bool has_null_key_ = false;
+    // If the only key holds integers of a narrow range: the partner of each, from `least_` on, and then a 0.
+    std::vector<std::uint32_t> by_integer_;
+    std::int64_t least_ = 0;
 };
 
 }  // namespace weir::query

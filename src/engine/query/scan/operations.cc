@@ -15,8 +15,6 @@ namespace {
 
 using store::ValueType;
 
-constexpr Code false_code = 1, true_code = 2;  // of a truth_vector()
-
 // A number or NULL, small enough for two registers.
 struct Numeric {
     ValueType type = ValueType::null;
@@ -78,7 +76,7 @@ std::vector<Code> map_pairs(const Vector& a, const Vector& b, const Selection& r
 // which makes later steps and grouping cheap.
 template <bool merges, class Compute>
 Vector map_to_numbers(const Vector& a, const Vector& b, const Selection& rows, Compute compute) {
-    constexpr int recent_bits = 13;
+    const int recent_bits = std::max(a.entries.size(), b.entries.size()) > 8'192 ? 16 : 13;
     Vector out;
     out.entries.resize(std::min(rows.size(), a.entries.size() * b.entries.size()) + 1);
     out.types.resize(out.entries.size());
@@ -211,6 +209,30 @@ std::optional<Vector> apply_unary(Operation operation, const Vector& a, const Se
         return out;
     }
     return map_to_numbers<true>(a, a, rows, [=](Code x, Code) { return conversion_of(operation, numbers[x]); });
+}
+
+std::optional<Vector> apply_call(const store::NativeCall& call, const Vector& a, const Selection& rows) {
+    std::string scratch;
+    bool is_left_to_sqlite = false;
+    const auto mapped = [&](Code code, const auto& keep) -> decltype(keep(store::Value())) {
+        if (is_left_to_sqlite) return {};
+        const std::optional<store::Value> result = call.compute(a.entry(code), scratch);
+        if (result) return keep(*result);
+        is_left_to_sqlite = true;
+        return {};
+    };
+    Vector out;
+    if (call.gives_text) {
+        const auto append = [&out](const store::Value& text) { return out.append(text); };
+        out.entries.reserve(std::min(a.entries.size(), rows.size() + 1));
+        out.codes = map_pairs(a, a, rows, [&](Code x, Code) { return mapped(x, append); });
+    } else {
+        const auto as_number = [](const store::Value& number) {
+            return number.type == ValueType::real ? Numeric::of(number.real) : Numeric{number.type, number.integer};
+        };
+        out = map_to_numbers<true>(a, a, rows, [&](Code x, Code) { return mapped(x, as_number); });
+    }
+    return is_left_to_sqlite ? std::nullopt : std::optional(std::move(out));
 }
 
 std::optional<Vector> apply_arithmetic(Operation operation, const Vector& a, const Vector& b, const Selection& rows) {

@@ -1,6 +1,7 @@
 #include "query/scan/partial_groups.h"
 
 #include "query/scan/distinct_set.h"
+#include "query/scan/scaled_terms.h"
 #include "record/exact_number.h"
 #include "record/fingerprint.h"
 #include "store/exact_sum.h"
@@ -8,7 +9,6 @@
 
 #include <algorithm>
 #include <cmath>
-#include <map>
 #include <numeric>
 #include <optional>
 #include <utility>
@@ -56,17 +56,6 @@ Selection pickable_rows(const sql::PushedScan::Output& pick, const Block& block,
             rows, [&](Code row) { return keys.codes[row] != 0 && is_before(best[local.ids[row]], keys.codes[row]); });
     });
     return rows;
-}
-
-bool is_decimal_arithmetic(const sql::PushedScan::Term& term) {
-    return term.kind >= Operation::exact_add && term.kind <= Operation::exact_multiply && !term.inputs.empty();
-}
-
-// Recurses as deep as the expression is, which the parser limits.
-void add_decimal_operands(const sql::PushedScan& scan, std::size_t term, std::vector<std::size_t>& terms) {
-    if (!is_decimal_arithmetic(scan.terms[term])) return terms.push_back(term);
-    for (const std::size_t operand : scan.terms[term].operands)
-        add_decimal_operands(scan, operand, terms);
 }
 
 // The slots of a block's rows, numbered so that those of one partition follow each other.
@@ -322,22 +311,8 @@ class BlockGrouping {
         });
     }
 
-    // Null: 64 bits are not enough. Recurses as add_decimal_operands() does.
-    const ScaledDecimals* scaled(std::size_t term) {
-        const auto [known, is_new] = scaled_.try_emplace(term);
-        std::optional<ScaledDecimals>& result = known->second;
-        const sql::PushedScan::Term& wanted = scan_.terms[term];
-        if (is_new && !is_decimal_arithmetic(wanted)) {
-            result = scale_decimals(values(term), block_.rows);
-        } else if (is_new) {
-            const ScaledDecimals *const left = scaled(wanted.operands[0]), *const right = scaled(wanted.operands[1]);
-            if (left != nullptr && right != nullptr) result = apply_to_scaled(wanted.kind, *left, *right, block_.rows);
-        }
-        return result ? &*result : nullptr;
-    }
-
     Status write_decimal_sums(std::size_t term, const Selection& rows, const Slots& slots) {
-        if (const ScaledDecimals* integers = scaled(term))
+        if (const ScaledDecimals* integers = TRY(scaled_.of(term)))
             return write_integer_sums(integers->units, integers->exponent, rows, slots);
         const Vector& held = *TRY(evaluator_.evaluate(term, block_, queue_));
         std::vector<IntegerSum> counts(slots.count());
@@ -394,7 +369,8 @@ class BlockGrouping {
     Block& block_;
     BlockQueue& queue_;
     PartialGroups out_;
-    std::map<std::size_t, std::optional<ScaledDecimals>> scaled_;  // by term
+    ScaledTerms scaled_{scan_, block_.rows,
+                        [this](std::size_t term) -> Result<const Vector*> { return &values(term); }};
 };
 
 }  // namespace
@@ -426,7 +402,7 @@ std::vector<std::size_t> terms_to_group(const sql::PushedScan& scan) {
     for (const GroupedOutput& output : scan.outputs) {
         std::vector<std::size_t> read = output.terms();
         if (is_sum(output.kind) && output.is_exact)
-            add_decimal_operands(scan, std::exchange(read[0], sql::PushedScan::none), terms);
+            add_unscaled_operands(scan, std::exchange(read[0], sql::PushedScan::none), terms);
         terms.insert(terms.end(), read.begin(), read.end());
     }
     return terms;

@@ -112,6 +112,7 @@ class VectorBuilder {
     }
     void repeat() { out_.codes.push_back(out_.codes.back()); }  // the value of the row before
     const Vector& vector() const { return out_; }
+    Vector take() { return std::move(out_); }  // nothing may be added afterwards
 
   private:
     Code& slot_of(std::uint64_t bits) { return recent_[bits * 0x9e3779b97f4a7c15 >> 51 & (recent_.size() - 1)]; }

@@ -3,11 +3,15 @@
 #include "base/check.h"
 #include "binder/tokens.h"
 #include "query/row_source.h"
+#include "query/scan/derived_values.h"
+#include "query/scan/feeds.h"
 #include "query/scan/lookup.h"
+#include "query/scan/scaled_terms.h"
 #include "query/scan/vector.h"
 #include "store/native_functions.h"
 
 #include <algorithm>
+#include <deque>
 #include <utility>
 
 namespace weir::query {
@@ -50,11 +54,16 @@ using FilterKind = sql::PushedScan::Condition::Kind;
 
 // SQLite evaluates a term sooner than vectors do if each combination of its inputs stands for so many rows.
 constexpr std::size_t repeated_rows_min = 256;
+constexpr std::size_t list_bytes_max = 8 * limits::mib;  // of one IN list, on each thread
 
-// The columns of a source. SQLite compiles statements with it, but only a scan can read its rows.
+// The columns of a source, a branch or a table. SQLite compiles statements with it, but only a scan can read its rows.
 class SourceColumns final : public store::TableSource {
   public:
-    SourceColumns(const TermEvaluator& source, std::size_t count) : rows_(source.log_table().estimated_rows()) {
+    SourceColumns(const std::vector<store::ResultColumn>& of_table, std::int64_t rows) : rows_(rows) {
+        for (const store::ResultColumn& column : of_table)
+            columns_.push_back({column.name, column.declared_type});
+    }
+    SourceColumns(const TermEvaluator& source, std::size_t count, std::int64_t rows) : rows_(rows) {
         const sql::PushedScan& scan = source.scan();
         for (const sql::PushedScan::Output& output : std::span(scan.outputs).first(count)) {
             const bool is_input =
@@ -81,6 +90,10 @@ bool compares_unconverted(std::string_view type, store::ValueType constant) {
     if (type == "TEXT") return constant == store::ValueType::text;
     const bool is_number = constant == store::ValueType::integer || constant == store::ValueType::real;
     return is_number && (type == "INTEGER" || type == "REAL" || type == "TIMESTAMP" || type == "BOOLEAN");
+}
+
+bool gives_truth(LookupTable::Kind kind) {
+    return kind != LookupTable::Kind::join && kind != LookupTable::Kind::value;
 }
 
 // For each entry that one of `rows` has, whether it passes.
@@ -121,15 +134,26 @@ std::vector<std::uint8_t> passing_entries(const Filter& filter, const Vector& va
 }  // namespace
 
 Result<std::shared_ptr<TermEvaluator>> TermEvaluator::make(StreamTableParts parts, sql::PushedScan scan,
-                                                           PushedContext context) {
+                                                           PushedContext context, std::int64_t table_rows) {
     std::shared_ptr<TermEvaluator> out(new TermEvaluator());
     if (context.threads != nullptr) parts.counters = nullptr;  // they are not atomic
-    if (scan.source.empty()) {
+    if (!scan.branches.empty()) {
+        std::int64_t rows = 0;
+        for (const sql::PushedScan& branch : scan.branches) {  // recurses once for each UNION within another
+            out->branches_.push_back(TRY(context.make_evaluator(branch, context)));
+            rows += out->branches_.back()->log_table_->estimated_rows();
+        }
+        out->log_table_ = std::make_shared<SourceColumns>(*out->branches_[0], scan.branches[0].shown_outputs, rows);
+    } else if (scan.source.empty() && scan.reads_table) {
+        const auto columns = TRY(context.compile("SELECT * FROM " + sql::quoted_name(scan.stream)));
+        out->log_table_ = std::make_shared<SourceColumns>(columns, table_rows);
+    } else if (scan.source.empty()) {
         out->log_table_ = make_stream_table(parts);
     } else {
         const sql::PushedScan& source = scan.source[0];
-        out->source_ = TRY(make(parts, source, context));  // recurses once for each source
-        out->log_table_ = std::make_shared<SourceColumns>(*out->source_, source.outputs.size() - scan.members.size());
+        out->source_ = TRY(make(parts, source, context, table_rows));  // recurses once for each source
+        out->log_table_ = std::make_shared<SourceColumns>(*out->source_, source.outputs.size() - scan.members.size(),
+                                                          out->source_->log_table_->estimated_rows());
         TRY(context.reader->add_source(source.name, out->log_table_));
     }
     out->parts_ = std::move(parts);
@@ -140,6 +164,10 @@ Result<std::shared_ptr<TermEvaluator>> TermEvaluator::make(StreamTableParts part
         out->inputs_.push_back({member.name, "", true});
     for (const sql::PushedScan::Lookup& lookup : out->scan_.lookups) {
         const std::size_t number = out->keys_take_text_.size();
+        if (lookup.kind != LookupTable::Kind::join) {
+            out->keys_take_text_.emplace_back(lookup.keys.size(), true);
+            continue;
+        }
         const auto columns = TRY(out->context_.compile(lookup.types_sql));
         const auto keeps_text = [](const std::string& type) { return type.empty() || type == "TEXT"; };
         std::vector<bool>& takes_text = out->keys_take_text_.emplace_back();
@@ -153,7 +181,8 @@ Result<std::shared_ptr<TermEvaluator>> TermEvaluator::make(StreamTableParts part
         for (std::size_t input = 0; input < out->inputs_.size(); ++input)
             if (out->lookup_of(input) == number) out->inputs_[input].sql_type = (column++)->declared_type;
     }
-    if (out->parts_.customers && !out->source_) out->customer_term_ = out->term_of_input(out->parts_.customers->column);
+    if (out->parts_.customers && out->reads_stream())
+        out->customer_term_ = out->term_of_input(out->parts_.customers->column);
     const os::TaskPool* const threads = out->context_.threads;
     out->connections_.resize(threads == nullptr ? 1 : threads->count() + 2);
     out->connections_.back().reader = out->context_.reader;
@@ -228,7 +257,7 @@ std::size_t TermEvaluator::lookup_of(std::size_t input) const {
 
 Result<Filter> TermEvaluator::filter_of(const sql::PushedScan::Condition& condition) const {
     Filter filter{condition};
-    if (!source_)
+    if (reads_stream() && !scan_.reads_table)
         filter.literals = TRY(literals_of(condition.search, parts_.stream->schema, inputs_,
                                           [this](const std::string& sql) { return constant(sql); }));
     if (condition.kind == FilterKind::is_present) return filter;
@@ -242,7 +271,7 @@ Result<Filter> TermEvaluator::filter_of(const sql::PushedScan::Condition& condit
     } else if (term.kind == ScanTerm::Kind::input &&
                (term.inputs[0] < log_table_->columns().size() || lookup_of(term.inputs[0]) != sql::PushedScan::none)) {
         const std::string& declared = inputs_[term.inputs[0]].sql_type;
-        if (!source_ || !declared.empty()) is_native = compares_unconverted(declared, type);
+        if (reads_stream() || !declared.empty()) is_native = compares_unconverted(declared, type);
     }
     if (!is_native) filter.condition = {FilterKind::is_present, condition.general};
     return filter;
@@ -265,7 +294,7 @@ Result<std::vector<Filter>> TermEvaluator::joined_filters() const {
 }
 
 std::vector<Filter> TermEvaluator::with_customers_first(std::vector<Filter> filters) const {
-    if (!parts_.customers || source_) return filters;
+    if (!parts_.customers || !reads_stream()) return filters;
     const CustomerFilter& customers = *parts_.customers;
     Filter own{{FilterKind::is_present, customer_term_}};
     if (customers.values.size() == 1) {  // an equality lets the scan skip files by their statistics
@@ -291,7 +320,7 @@ std::vector<Filter> TermEvaluator::with_customers_first(std::vector<Filter> filt
 // Counts the rows that pass in at most an eighth of the stream. Files that their statistics rule out cost nothing.
 Status TermEvaluator::check_lookups_pay(const std::shared_ptr<const TermEvaluator>& evaluator) {
     const std::int64_t wanted = evaluator->scan_.lookups_pay_from, all = evaluator->log_table_->estimated_rows();
-    if (wanted == 0 || evaluator->scan_.conditions.empty()) return {};
+    if (wanted == 0 || (evaluator->scan_.conditions.empty() && evaluator->scan_.where.empty())) return {};
     std::int64_t seen = 0, passed = 0;
     Filter sample{{FilterKind::is_present, sql::PushedScan::none}};
     sample.narrows = [&seen, all](Block& block, BlockQueue&) -> Status {
@@ -314,7 +343,9 @@ Status TermEvaluator::read_lookups() {
     while (lookups_.size() < scan_.lookups.size()) {
         const std::size_t number = lookups_.size();
         const auto columns = std::ranges::count(scan_.members, number, &sql::PushedScan::Member::lookup);
-        auto table = std::make_shared<LookupTable>(keys_take_text_[number], static_cast<std::size_t>(columns),
+        const LookupTable::Kind kind = scan_.lookups[number].kind;
+        auto table = std::make_shared<LookupTable>(kind, keys_take_text_[number],
+                                                   gives_truth(kind) ? 0 : static_cast<std::size_t>(columns),
                                                    parts_.fingerprint_key);
         std::size_t room = context_.lookup_bytes_max;
         for (const auto& earlier : lookups_)
@@ -357,6 +388,37 @@ std::vector<std::size_t> TermEvaluator::inputs_of(const std::vector<Filter>& fil
     return inputs;
 }
 
+// Recurses once for each UNION within another.
+std::size_t TermEvaluator::streams_before(std::size_t branch) const {
+    std::size_t count = 0;
+    for (const auto& earlier : std::span(branches_).first(branch))
+        count += std::max<std::size_t>(earlier->streams_before(earlier->branches_.size()), 1);
+    return count;
+}
+
+// Comparisons of inputs also go to the branch, where they skip files and spare it the other columns.
+Result<ScanPass> TermEvaluator::branch_pass(std::size_t branch, const std::vector<Filter>& filters,
+                                            const std::vector<std::size_t>& terms) const {
+    const std::shared_ptr<TermEvaluator>& below = branches_[branch];
+    const std::vector<sql::PushedScan::Output>& outputs = below->scan_.outputs;
+    ScanPass pass{below, TRY(below->filters({})), {}, inputs_of({}, terms)};
+    for (const Filter& filter : filters) {
+        add_needed(filter.condition.term, pass.outputs);
+        if (filter.condition.kind != FilterKind::compares) continue;
+        const ScanTerm& term = scan_.terms[filter.condition.term];
+        if (term.kind != ScanTerm::Kind::input || lookup_of(term.inputs[0]) != sql::PushedScan::none) continue;
+        const std::size_t same = outputs[term.inputs[0]].term;
+        const ScanTerm& read = below->scan_.terms[same];
+        const std::string declared = read.kind == ScanTerm::Kind::input ? below->inputs_[read.inputs[0]].sql_type : "";
+        if (declared.empty() || compares_unconverted(declared, filter.constant.type))
+            pass.filters.emplace_back(filter).condition.term = same;
+    }
+    std::erase_if(pass.outputs, [this](std::size_t input) { return lookup_of(input) != sql::PushedScan::none; });
+    for (const std::size_t output : pass.outputs)
+        pass.terms.push_back(outputs[output].term);
+    return pass;
+}
+
 std::shared_ptr<const BlockReader> TermEvaluator::reader(const std::vector<Filter>& filters,
                                                          const std::vector<std::size_t>& terms) const {
     std::vector<std::size_t> needed = inputs_of(filters, terms);
@@ -370,10 +432,11 @@ std::shared_ptr<const BlockReader> TermEvaluator::reader(const std::vector<Filte
             bounds.push_back(
                 {term.inputs[0], filter.condition.orders, borrow(filter.constant), filter.lets_nulls_pass});
     }
-    CHECK(!source_);
+    CHECK(reads_stream() || reads_elements());
     const auto is_looked_up = [this](std::size_t input) { return lookup_of(input) != sql::PushedScan::none; };
     std::erase_if(needed, is_looked_up);
     std::erase_if(bounds, [&](const Bound& bound) { return is_looked_up(bound.input); });
+    if (source_ || scan_.reads_table) return std::make_shared<BlockReader>(inputs_.size(), std::move(needed));
     return std::make_shared<BlockReader>(parts_, log_table_->columns(), scan_.members, std::move(needed),
                                          std::move(bounds), std::move(literals));
 }
@@ -382,7 +445,7 @@ Result<const Vector*> TermEvaluator::evaluate(std::size_t term, Block& block, Bl
     block.terms.resize(scan_.terms.size());
     std::optional<Vector>& result = block.terms[term];
     if (result) return &*result;
-    TRY(blocks.load(block, scan_.terms[term].inputs));
+    if (branches_.empty()) TRY(blocks.load(block, scan_.terms[term].inputs));
     for (const std::size_t input : scan_.terms[term].inputs)
         if (lookup_of(input) != sql::PushedScan::none && !block.inputs[input]) TRY(look_up(input, block, blocks));
     if (block.rows.empty()) return &result.emplace();  // the log has none of them
@@ -400,6 +463,11 @@ Status TermEvaluator::look_up(std::size_t input, Block& block, BlockQueue& block
             keys.push_back(TRY(evaluate(key, block, blocks)));
         if (block.rows.empty()) return {};
         block.partners[lookup] = TRY(lookups_[lookup]->find(keys, block.rows));
+    }
+    if (gives_truth(scan_.lookups[lookup].kind)) {
+        const Vector& key = *TRY(evaluate(scan_.lookups[lookup].keys[0], block, blocks));
+        block.inputs[input] = lookups_[lookup]->truths(key, block.partners[lookup], block.rows);
+        return {};
     }
     std::size_t column = 0;
     for (std::size_t earlier = 0; earlier < input; ++earlier)
@@ -434,9 +502,10 @@ Result<TermEvaluator::Operand> TermEvaluator::compute(std::size_t term, const Se
     } else if (wanted.kind > ScanTerm::Kind::other) {
         TRY(block.go_on());
         // What SQLite must evaluate anyway, it converts in the same step.
-        const bool is_sooner = wanted.kind <= ScanTerm::Kind::text
-                                   ? scan_.terms[wanted.operands[0]].kind != ScanTerm::Kind::other
-                                   : combinations * repeated_rows_min > rows.size();
+        const bool is_sooner =
+            wanted.kind <= ScanTerm::Kind::text
+                ? scan_.terms[wanted.operands[0]].kind != ScanTerm::Kind::other
+                : wanted.kind == ScanTerm::Kind::in_list || combinations * repeated_rows_min > rows.size();
         if (is_sooner)
             if (std::optional<Operand> values = TRY(operate(wanted, rows, block))) return std::move(*values);
     }
@@ -449,9 +518,20 @@ Result<std::optional<TermEvaluator::Operand>> TermEvaluator::operate(const ScanT
     using Kind = ScanTerm::Kind;
     if (term.kind == Kind::all_of || term.kind == Kind::any_of) return connect(term, rows, block);
     if (term.kind == Kind::choice || term.kind == Kind::coalesce) return choose(term, rows, block);
+    if (is_scaled(term) || term.function == "weir_exact_real")
+        if (std::optional<Operand> values = TRY(operate_on_units(term, rows, block))) return values;
+    if (term.kind == Kind::call) return call(term, rows, block);
+    if (term.kind == Kind::in_list) return find_in_list(term, rows, block);
     Operand first = TRY(compute(term.operands[0], rows, block));
     std::optional<Vector> out;
-    if (term.kind == Kind::number || term.kind == Kind::text) {
+    if (term.kind == Kind::json_document) {
+        if (has_no_json_string(first.get(), rows)) return std::optional(std::move(first));
+    } else if (term.kind >= Kind::json_value && term.kind <= Kind::json_text) {
+        const Operand path = term.operands.size() > 1 ? TRY(compute(term.operands[1], rows, block)) : Operand();
+        out = read_json_vector(term.kind, first.get(),
+                               term.operands.size() > 1 ? path.get().at(rows[0]) : store::Value(), rows);
+        TRY(block.count_text(out ? out->bytes.size() : 0));
+    } else if (term.kind == Kind::number || term.kind == Kind::text) {
         if (term.kind == Kind::number ? first.get().holds_numbers() : first.get().holds_only(store::ValueType::text))
             return std::optional(std::move(first));
     } else if (term.kind == Kind::greatest || term.kind == Kind::least) {
@@ -507,6 +587,58 @@ Result<std::optional<TermEvaluator::Operand>> TermEvaluator::choose(const ScanTe
     }
     TRY(block.count_text(out.bytes.size()));
     return std::optional(Operand{nullptr, std::move(out)});
+}
+
+Result<std::optional<TermEvaluator::Operand>> TermEvaluator::operate_on_units(const ScanTerm& term,
+                                                                              const Selection& rows,
+                                                                              Block& block) const {
+    std::deque<Operand> operands;
+    ScaledTerms scaled(scan_, rows, [&](std::size_t operand) -> Result<const Vector*> {
+        return &operands.emplace_back(TRY(compute(operand, rows, block))).get();
+    });
+    const bool gives_decimals = is_scaled(term);
+    const ScaledDecimals* const units =
+        TRY(scaled.of(gives_decimals ? static_cast<std::size_t>(&term - scan_.terms.data()) : term.operands[0]));
+    std::optional<Vector> out;
+    if (units != nullptr && gives_decimals) {
+        const parquet::Chunk& chunk = units->units;
+        out = decimals_of(chunk, units->exponent);
+    } else if (units != nullptr) {
+        out = reals_of(*units);
+    }
+    return out ? std::optional(Operand{nullptr, std::move(*out)}) : std::nullopt;
+}
+
+Result<std::optional<TermEvaluator::Operand>> TermEvaluator::call(const ScanTerm& term, const Selection& rows,
+                                                                  Block& block) const {
+    std::vector<OwnedValue> held;
+    for (const std::size_t constant : std::span(term.operands).subspan(1))
+        held.push_back(own(TRY(compute(constant, rows, block)).get().at(rows[0])));
+    std::vector<store::Value> fixed(held.size());
+    std::ranges::transform(held, fixed.begin(), [](const OwnedValue& value) { return borrow(value); });
+    const store::NativeCall native = store::native_call(term.function, fixed);
+    if (!native.compute) return std::optional<Operand>();
+    std::optional<Vector> out = apply_call(native, TRY(compute(term.operands[0], rows, block)).get(), rows);
+    if (!out) return std::optional<Operand>();
+    TRY(block.count_text(out->bytes.size()));
+    return std::optional(Operand{nullptr, std::move(*out)});
+}
+
+Result<std::optional<TermEvaluator::Operand>> TermEvaluator::find_in_list(const ScanTerm& term, const Selection& rows,
+                                                                          Block& block) const {
+    std::shared_ptr<LookupTable>& list =
+        connection_of(block).lists[static_cast<std::size_t>(&term - scan_.terms.data())];
+    if (!list) {
+        auto read = std::make_shared<LookupTable>(LookupTable::Kind::in, std::vector{true}, 0, parts_.fingerprint_key);
+        TRY(run_in_sqlite(block, [&](Connection& connection) -> Status {
+            const auto values = TRY(connection.reader->open_rows(term.list, context_.parameters_of(term.list)));
+            return read->fill(*values, list_bytes_max);
+        }));
+        list = std::move(read);
+    }
+    const Operand sought = TRY(compute(term.operands[0], rows, block));
+    if (!list->is_like(sought.get())) return std::optional<Operand>();
+    return std::optional(Operand{nullptr, list->truths(sought.get(), TRY(list->find({&sought.get()}, rows)), rows)});
 }
 
 Result<Vector> TermEvaluator::evaluate_in_sqlite(const ScanTerm& term, std::vector<const Vector*> vectors,
@@ -566,51 +698,99 @@ FilteredBlocks::FilteredBlocks(std::shared_ptr<const TermEvaluator> evaluator, s
     : evaluator_(std::move(evaluator)),
       filters_(evaluator_->with_customers_first(std::move(filters))),
       terms_(std::move(terms)),
-      reader_(evaluator_->reader(filters_, terms_)),
-      group_(std::move(options.group)),
-      blocks_(
-          reader_,
-          {options.reads_ahead ? evaluator_->context().threads : nullptr, evaluator_->context().block_bytes_max,
-           options.is_streamed, options.is_reversed},
-          [reader = evaluator_->context().reader] { return reader->may_go_on(); },
-          [this](Block& block) { return work_ahead(block); }) {}
+      reader_(evaluator_->branches().empty() ? evaluator_->reader(filters_, terms_) : nullptr),
+      options_(std::move(options)) {
+    if (!reader_) return;
+    const PushedContext& context = evaluator_->context();
+    blocks_.emplace(
+        reader_,
+        BlockQueue::Options{options_.reads_ahead ? context.threads : nullptr, context.block_bytes_max,
+                            options_.is_streamed, options_.is_reversed,
+                            feed_of(evaluator_, filters_, terms_, options_.is_streamed)},
+        [reader = context.reader] { return reader->may_go_on(); }, [this](Block& block) { return work_ahead(block); });
+}
 
 Result<bool> FilteredBlocks::next(const Bound* also) {
+    if (!blocks_) return read_branches(also);
     while (true) {
         Result<bool> read = read_block(also);
         if (block_.met_damage) *evaluator_->context().met_damage = true;
         if (!read && read.error().code == Errc::overloaded && block_.stretch.rows() > 1)
-            blocks_.split(std::exchange(block_, {}));
+            blocks_->split(std::exchange(block_, {}));
         else if (!read || !read.value() || !block_.rows.empty())
             return read;
     }
 }
 
 Result<bool> FilteredBlocks::read_block(const Bound* also) {
-    if (!TRY(blocks_.next(block_))) return false;
+    if (!TRY(blocks_->next(block_))) return false;
     if (also != nullptr && !reader_->may_pass(block_, *also)) block_.rows.clear();
     reader_->ask_word_index(block_);
     // Comparing costs far less than searching.
     if (also != nullptr && reader_->searches_text() && !block_.rows.empty() && !block_.is_complete)
         TRY(evaluator_->apply(
             {{FilterKind::compares, terms_[0], false, also->orders}, own(also->constant), also->lets_nulls_pass},
-            block_, blocks_));
-    if (!block_.is_complete) TRY(complete(block_));
+            block_, *blocks_));
+    if (!block_.is_complete) TRY(complete(block_, *blocks_));
     return true;
 }
 
+// Recurses through next(), once for each UNION within another.
+Result<bool> FilteredBlocks::read_branches(const Bound* also) {
+    while (branch_ || branches_begun_ < evaluator_->branches().size()) {
+        if (!branch_) {
+            branch_pass_ = TRY(evaluator_->branch_pass(branches_begun_++, filters_, terms_));
+            Options options = options_;
+            options.group = [this](Block& below, BlockQueue& queue) { return complete_above(below, queue); };
+            branch_ = std::make_unique<FilteredBlocks>(branch_pass_.evaluator, std::move(branch_pass_.filters),
+                                                       branch_pass_.terms, std::move(options));
+        }
+        std::optional<Bound> bound;
+        if (also != nullptr && !branch_pass_.outputs.empty() && branch_pass_.outputs[0] == also->input) {
+            const ScanTerm& term = branch_pass_.evaluator->scan().terms[branch_pass_.terms[0]];
+            if (term.kind == ScanTerm::Kind::input) bound.emplace(*also).input = term.inputs[0];
+        }
+        if (!TRY(branch_->next(bound ? &*bound : nullptr))) {
+            branch_.reset();
+            continue;
+        }
+        block_ = std::move(branch_->block_.above.back());
+        if (!block_.rows.empty()) return true;
+    }
+    return false;
+}
+
+// It leaves `below` as it is until it succeeds, because the main thread repeats what a scan thread gives up.
+Status FilteredBlocks::complete_above(Block& below, BlockQueue& queue) {
+    Block block{.stretch = below.stretch,
+                .rows = below.rows,
+                .text_bytes = below.text_bytes,
+                .thread = below.thread,
+                .go_on = below.go_on,
+                .text_bytes_max = below.text_bytes_max};
+    // No two rows may have the same id.
+    block.stretch.partition +=
+        static_cast<PartitionNo>(evaluator_->streams_before(branches_begun_ - 1)) * limits::partitions_max;
+    block.inputs.resize(evaluator_->inputs().size());
+    for (std::size_t i = 0; i < branch_pass_.outputs.size(); ++i)
+        block.inputs[branch_pass_.outputs[i]] = *below.values[branch_pass_.terms[i]];
+    TRY(complete(block, queue));
+    below.above.push_back(std::move(block));
+    return {};
+}
+
 // Continues where a scan thread has stopped.
-Status FilteredBlocks::complete(Block& block) {
+Status FilteredBlocks::complete(Block& block, BlockQueue& queue) {
     for (; block.filters_passed < filters_.size() && !block.rows.empty(); ++block.filters_passed)
-        TRY(evaluator_->apply(filters_[block.filters_passed], block, blocks_));
+        TRY(evaluator_->apply(filters_[block.filters_passed], block, queue));
     block.values.resize(evaluator_->scan().terms.size());
     for (const std::size_t term : terms_)
         if (!block.rows.empty() && term != sql::PushedScan::none)
-            block.values[term] = TRY(evaluator_->evaluate(term, block, blocks_));
-    if (group_ && !block.rows.empty()) TRY(group_(block, blocks_));
+            block.values[term] = TRY(evaluator_->evaluate(term, block, queue));
+    if (options_.group && !block.rows.empty()) TRY(options_.group(block, queue));
     block.peak_bytes = block.memory_bytes();
     block.is_complete = true;
-    if (!group_) return {};
+    if (!options_.group) return {};
     block.values.clear();
     block.terms.clear();
     block.from_sqlite.clear();
@@ -620,7 +800,7 @@ Status FilteredBlocks::complete(Block& block) {
 
 Status FilteredBlocks::work_ahead(Block& block) {
     reader_->ask_word_index(block);
-    Status done = complete(block);
+    Status done = complete(block, *blocks_);
     // The main thread will evaluate the rest, but need not also decode it.
     if (!done && done.error().code == Errc::cancelled && block.rows.size() > block.stretch.rows() / 8 && block.go_on())
         TRY(reader_->load(block, reader_->needed()));

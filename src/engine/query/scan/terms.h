@@ -26,6 +26,7 @@ namespace weir::query {
 
 class DistinctValues;
 class LookupTable;
+class TermEvaluator;
 
 // A condition with the value of its constant.
 struct Filter {
@@ -49,17 +50,29 @@ struct Reduction {
     std::map<std::size_t, std::int64_t> distinct_keys = {};  // by term, roughly
 };
 
+// A pass over a scan: it applies `filters`, and then reads `terms`.
+struct ScanPass {
+    std::shared_ptr<const TermEvaluator> evaluator;
+    std::vector<Filter> filters;
+    std::vector<std::size_t> terms;
+    std::vector<std::size_t> outputs = {};  // of a source or a branch: those that are read
+};
+
 class TermEvaluator {
   public:
-    // Adds a table of its own to the reader, to evaluate expressions over.
+    // Adds a table of its own to the reader, to evaluate expressions over. If the scan reads a table or view, `parts`
+    // has only the fingerprint key.
     static Result<std::shared_ptr<TermEvaluator>> make(StreamTableParts parts, sql::PushedScan scan,
-                                                       PushedContext context);
+                                                       PushedContext context, std::int64_t table_rows = 0);
 
     const sql::PushedScan& scan() const { return scan_; }
     const PushedContext& context() const { return context_; }
     const std::vector<store::SourceColumn>& inputs() const { return inputs_; }
     store::TableSource& log_table() const { return *log_table_; }
     const std::shared_ptr<TermEvaluator>& source() const { return source_; }  // null: it reads the stream
+    bool reads_elements() const { return source_ && source_->scan_.array != sql::PushedScan::none; }
+    const std::vector<std::shared_ptr<TermEvaluator>>& branches() const { return branches_; }
+    std::size_t streams_before(std::size_t branch) const;  // that the earlier branches read
     std::uint64_t seed() const { return parts_.fingerprint_key.seed; }
     std::size_t term_of_input(std::size_t input);
 
@@ -84,6 +97,11 @@ class TermEvaluator {
 
     std::vector<std::size_t> inputs_of(const std::vector<Filter>& filters, const std::vector<std::size_t>& terms) const;
 
+    // Returns the pass over one branch that such a pass needs. Its `terms` are those of its `outputs`, and begin with
+    // the inputs of the first term. Errors: as filters().
+    Result<ScanPass> branch_pass(std::size_t branch, const std::vector<Filter>& filters,
+                                 const std::vector<std::size_t>& terms) const;
+
     // Valid as long as the block. Errors of both: as BlockReader::load(), and those of the expression.
     Result<const Vector*> evaluate(std::size_t term, Block& block, BlockQueue& blocks) const;
     Status apply(const Filter& filter, Block& block, BlockQueue& blocks) const;  // leaves the rows that pass
@@ -101,9 +119,11 @@ class TermEvaluator {
         store::Reader* reader = nullptr;
         std::unique_ptr<store::Reader> owned = {};  // by a scan thread
         std::shared_ptr<DistinctValues> values = {};
-        std::vector<std::optional<OwnedValue>> constants = {};  // by term, once it was needed
+        std::vector<std::optional<OwnedValue>> constants = {};           // by term, once it was needed
+        std::map<std::size_t, std::shared_ptr<LookupTable>> lists = {};  // likewise
         bool has_failed = false;
     };
+    bool reads_stream() const { return scan_.reads_stream(); }
     Connection& connection_of(const Block& block) const;
     Status attach(Connection& connection) const;
     Status run_in_sqlite(Block& block, const std::function<Status(Connection&)>& run) const;
@@ -118,6 +138,11 @@ class TermEvaluator {
                                            Block& block) const;
     Result<std::optional<Operand>> connect(const sql::PushedScan::Term& term, Selection rows, Block& block) const;
     Result<std::optional<Operand>> choose(const sql::PushedScan::Term& term, Selection rows, Block& block) const;
+    Result<std::optional<Operand>> operate_on_units(const sql::PushedScan::Term& term, const Selection& rows,
+                                                    Block& block) const;
+    Result<std::optional<Operand>> call(const sql::PushedScan::Term& term, const Selection& rows, Block& block) const;
+    Result<std::optional<Operand>> find_in_list(const sql::PushedScan::Term& term, const Selection& rows,
+                                                Block& block) const;
     Result<Vector> evaluate_in_sqlite(const sql::PushedScan::Term& term, std::vector<const Vector*> vectors,
                                       const Selection& rows, Block& block) const;
 
@@ -125,10 +150,11 @@ class TermEvaluator {
     sql::PushedScan scan_;
     PushedContext context_;
     Reduction reduction_;
-    // Stays `none` if `source_` is set, because the source's own scan applies the customer filter.
+    // Stays `none` unless it reads the stream, because a source or a branch applies its own customer filter.
     std::size_t customer_term_ = sql::PushedScan::none;
     std::shared_ptr<TermEvaluator> source_;
-    std::shared_ptr<store::TableSource> log_table_;  // with a source, it only has the columns
+    std::vector<std::shared_ptr<TermEvaluator>> branches_;
+    std::shared_ptr<store::TableSource> log_table_;  // with a source or branches, it only has the columns
     std::vector<store::SourceColumn> inputs_;
     std::vector<std::vector<bool>> keys_take_text_;  // by lookup; see LookupTable
     std::vector<std::shared_ptr<LookupTable>> lookups_;
@@ -157,16 +183,22 @@ class FilteredBlocks {
 
   private:
     Result<bool> read_block(const Bound* also);
-    Status complete(Block& block);
+    Result<bool> read_branches(const Bound* also);
+    Status complete(Block& block, BlockQueue& queue);
+    Status complete_above(Block& below, BlockQueue& queue);
     Status work_ahead(Block& block);
 
     const std::shared_ptr<const TermEvaluator> evaluator_;
     const std::vector<Filter> filters_;
     const std::vector<std::size_t> terms_;
     const std::shared_ptr<const BlockReader> reader_;
-    const std::function<Status(Block&, BlockQueue&)> group_;
+    const Options options_;
     Block block_;
-    BlockQueue blocks_;  // last, because its threads use the other members
+    std::size_t branches_begun_ = 0;
+    ScanPass branch_pass_;
+    // The scan has one of these two. They are last, because their threads use the other members.
+    std::unique_ptr<FilteredBlocks> branch_;
+    std::optional<BlockQueue> blocks_;
 };
 
 constexpr std::size_t first_rows_max = 100;  // of a group; for more, SQLite sorts all rows

@@ -4,6 +4,7 @@
 
 #include "parquet/chunk.h"
 #include "pushdown/pushdown.h"
+#include "store/native_calls.h"
 #include "store/value.h"
 
 #include <bit>
@@ -64,6 +65,7 @@ struct Combination {
 using Operation = sql::PushedScan::Term::Kind;
 
 std::optional<Vector> apply_unary(Operation operation, const Vector& a, const Selection& rows);
+std::optional<Vector> apply_call(const store::NativeCall& call, const Vector& a, const Selection& rows);
 std::optional<Vector> apply_arithmetic(Operation operation, const Vector& a, const Vector& b, const Selection& rows);
 // Computes greatest() or least() of two vectors. Both functions ignore NULLs.
 Vector pick_extremes(Operation operation, const Vector& a, const Vector& b, const Selection& rows);
@@ -83,10 +85,21 @@ std::optional<Vector> compare_vectors(unsigned orders, const Vector& a, const Ve
 
 // The steps of AND, OR, CASE and coalesce(). `rows` are those that are still open, and a condition holds only numbers.
 Vector truth_vector(std::size_t block_rows, bool truth);
+constexpr Code false_code = 1, true_code = 2;  // of such a vector
 // Adds one operand to `out`, a truth_vector(). The rows where it is `decisive` leave `rows`.
 void connect_truths(const Vector& condition, bool decisive, Selection& rows, Vector& out);
 // Moves out of `rows` those where `values` is not NULL and, if `must_hold`, not 0.
 Selection take_rows(const Vector& values, bool must_hold, Selection& rows);
 void copy_rows(const Vector& from, const Selection& rows, Vector& to);  // `to` does not have these rows yet
+
+// ---- json_terms.cc
+
+// Returns the entry with the readable bytes behind it that record::JsonLookUp needs. It may point into `copy`.
+std::string_view padded_text(const Vector& texts, Code code, std::string& copy);
+bool has_no_json_string(const Vector& documents, const Selection& rows);  // so weir_document() changes nothing
+// Computes json_value, json_part, json_length or json_text. Only the first two have a `path`. nullopt: a value is not
+// text or not JSON, so SQLite must evaluate the term.
+std::optional<Vector> read_json_vector(Operation operation, const Vector& documents, const store::Value& path,
+                                       const Selection& rows);
 
 }  // namespace weir::query

@@ -164,7 +164,11 @@ Result<std::vector<ScanPass>> source_passes(const ScanPass& reader) {
             if (filter.condition.kind == sql::PushedScan::Condition::Kind::compares && term != sql::PushedScan::none)
                 pass.filters.emplace_back(filter).condition.term = term;
         }
-        const std::set<std::size_t> terms = columns_before(pass, 0);
+        std::set<std::size_t> terms = columns_before(pass, 0);
+        if (const sql::PushedScan& scan = pass.evaluator->scan(); scan.array != sql::PushedScan::none) {
+            terms.erase(terms.lower_bound(scan.terms.size()), terms.end());  // those come from the elements
+            terms.insert(scan.array);
+        }
         pass.terms.assign(terms.begin(), terms.end());
         passes.insert(passes.begin(), std::move(pass));
     }

@@ -31,13 +31,6 @@ inline int order_by_key(const sql::PushedScan::SortKey& key, const store::Value&
 
 // ---- windows.cc
 
-// A pass over a scan: it applies `filters`, and then reads `terms`.
-struct ScanPass {
-    std::shared_ptr<const TermEvaluator> evaluator;
-    std::vector<Filter> filters;
-    std::vector<std::size_t> terms;
-    std::vector<std::size_t> outputs = {};  // of a source: those that are read
-};
 // Returns the passes over the sources that `reader` needs. The first reads the stream.
 Result<std::vector<ScanPass>> source_passes(const ScanPass& reader);
 // Runs those passes. Returns the filter that gives their rows to the reader. Errors: unsupported (only SQLite can give

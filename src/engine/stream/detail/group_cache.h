@@ -8,6 +8,7 @@
 // A batch makes its groups first and counts them when nothing can fail any more: keep_created() or forget_created().
 // What is dirty, or is about to be stored, is pinned in memory; what is clean leaves when memory is over its bound.
 // While many new groups come, a filter of the keys that have left memory saves their look-ups in the state store.
+// A group without state, such as a distinct value, leaves its fingerprint behind, which saves that look-up too.
 #pragma once
 
 #include "base/result.h"
@@ -16,6 +17,7 @@
 #include "stream/detail/group_key.h"
 #include "stream/detail/group_table.h"
 #include "stream/detail/key_filter.h"
+#include "stream/detail/known_keys.h"
 #include "stream/state_drafts.h"
 
 #include <cstdint>
@@ -46,7 +48,8 @@ class GroupCache {
         std::uint32_t words = 0;  // of a group
         std::uint32_t texts = 0;
         std::uint64_t cache_bytes = UINT64_MAX;
-        std::shared_ptr<SharedCache> shared_cache = {};  // null: none
+        std::shared_ptr<SharedCache> shared_cache = {};              // null: none
+        std::optional<record::FingerprintKey> fingerprint_key = {};  // for is_known(); nullopt: it knows none
         // Whether a batch wants to know which groups came back from the state store.
         bool tells_loaded = false;
         // Of what was read from the state store; null: anything is.
@@ -70,6 +73,7 @@ class GroupCache {
     Window& window_at(std::int64_t start_ms) {
         Window& window = windows_[start_ms];
         window.start_ms = start_ms;
+        if (window.serial == 0) window.serial = ++last_serial_;
         return window;
     }
     std::uint64_t count() const { return count_; }  // groups that exist
@@ -77,6 +81,10 @@ class GroupCache {
     // A group that memory does not have. The state store is asked only while it holds groups of this window that memory
     // does not. Errors: corrupt, io.
     Result<std::uint32_t> load_or_create(std::uint64_t hash, std::string_view key, Window& window);
+    // Whether a group that memory does not have is known to exist, without asking the state store. False: unknown.
+    bool is_known(std::string_view key, const Window& window) const {
+        return known_.bytes() > 0 && known_.has(fingerprint_of(key, window));
+    }
     // Whether the group exists, in memory or not. Errors: corrupt, io.
     Result<bool> has(std::string_view key, const Window& window);
     const std::vector<std::uint32_t>& created() const { return created_; }
@@ -143,6 +151,7 @@ class GroupCache {
   private:
     Result<std::optional<std::string>> read_stored(std::uint64_t hash, std::string_view key);
     Status build_filter();
+    record::Fingerprint fingerprint_of(std::string_view key, const Window& window) const;
     std::uint64_t memory_allowed();
     std::uint64_t bytes_of(const GroupState& state) const;
     std::uint64_t bytes_of(std::uint32_t index) { return bytes_of(group_state(table_, index)); }
@@ -167,6 +176,9 @@ class GroupCache {
     std::vector<std::uint32_t> loaded_;
     std::optional<KeyFilter> stored_keys_;  // has every group that only the state store has
     std::uint64_t missed_reads_ = 0;        // without a filter
+    KnownKeys known_;                       // some of the groups that have left memory
+    std::uint64_t known_bytes_max_ = 0;
+    std::uint64_t last_serial_ = 0;  // of a window
 
     std::vector<std::uint32_t> checkpoint_dirty_;  // indices with checkpoint_dirty, and stale ones
     std::vector<std::uint32_t> in_flight_;         // indices of the last collect, and stale ones

@@ -27,6 +27,7 @@ struct Window {
     std::uint64_t bytes = 0;         // of their state: keys, words, texts
     std::uint64_t in_memory = 0;     // uncounted ones included
     std::uint64_t uncounted = 0;     // made by the batch in progress, not yet in `groups`
+    std::uint64_t serial = 0;        // in its cache; a new one when groups are erased
     std::uint32_t first = no_group;  // of the list of those in memory
     bool is_stored = false;          // the state store may have something of it
     bool is_changed = false;         // its record differs from what the state store has

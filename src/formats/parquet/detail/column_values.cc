@@ -7,6 +7,7 @@
 #include "record/compress.h"
 
 #include <algorithm>
+#include <array>
 #include <bit>
 #include <lz4.h>
 #include <utility>
@@ -115,6 +116,26 @@ std::optional<std::uint32_t> Runs::next() {
     return value;
 }
 
+bool Runs::read(std::span<std::uint32_t> values) {
+    for (std::size_t i = 0; i < values.size();) {
+        const std::optional<std::uint32_t> first = next();  // which may begin a run
+        if (!first) return false;
+        values[i++] = *first;
+        const std::size_t begin = i, end = i + std::min<std::uint64_t>(left_, values.size() - i);
+        if (!is_packed_) {
+            std::ranges::fill(values.subspan(i, end - i), *first);
+            i = end;
+        }
+        const std::uint64_t mask = (std::uint64_t{1} << width_) - 1;
+        std::size_t at = at_;
+        for (; i < end && at / 8 + 8 <= bits_.size(); at += width_)
+            values[i++] = static_cast<std::uint32_t>(WireReader({bits_.data() + at / 8, 8}).u64() >> at % 8 & mask);
+        at_ = at;
+        left_ -= i - begin;
+    }
+    return true;
+}
+
 struct ColumnValues::Header {
     std::int64_t kind = -1, size = -1, plain_size = 0, count = 0, encoding = 0;
     std::int64_t repetition_bytes = 0, definition_bytes = 0;  // of version 2, which does not compress them
@@ -148,6 +169,29 @@ Result<PlainValue> ColumnValues::next() {
     const std::string_view value = has_codes_ ? dictionary_[*code] : take_plain();
     if (!plain_.ok()) return damaged();
     return PlainValue(value);
+}
+
+Status ColumnValues::next_flat(std::vector<PlainValue>& values) {
+    if (is_at_end()) return damaged();
+    while (left_ <= 0)
+        TRY(read_page());
+    const std::int64_t count = std::min({left_, chunk_.statistics.values - taken_, flat_values_max});
+    left_ -= count;
+    taken_ += count;
+    values.assign(static_cast<std::size_t>(count), PlainValue());
+    std::array<std::uint32_t, flat_values_max> all_levels{}, codes{};
+    const std::span levels(all_levels.data(), values.size());
+    if (most_.definition > 0 && (!definitions_.read(levels) || std::ranges::max(levels) > most_.definition))
+        return damaged();
+    const auto present = static_cast<std::size_t>(std::ranges::count(levels, most_.definition));
+    if (has_codes_ && !codes_.read(std::span(codes).first(present))) return damaged();
+    for (std::size_t i = 0, taken = 0; i < values.size(); ++i) {
+        if (levels[i] < most_.definition) continue;
+        if (has_codes_ && codes[taken] >= dictionary_.size()) return damaged();
+        values[i] = has_codes_ ? dictionary_[codes[taken++]] : take_plain();
+        __builtin_prefetch(values[i]->data());
+    }
+    return plain_.ok() ? Status() : damaged();
 }
 
 std::size_t ColumnValues::value_bytes() const {

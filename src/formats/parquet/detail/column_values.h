@@ -11,6 +11,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -28,7 +29,8 @@ class Runs {
   public:
     Runs() = default;
     Runs(std::string_view bytes, unsigned width) : in_(bytes), width_(width) {}
-    std::optional<std::uint32_t> next();  // nullopt: there are no more
+    std::optional<std::uint32_t> next();         // nullopt: there are no more
+    bool read(std::span<std::uint32_t> values);  // false: there are fewer
 
   private:
     WireReader in_{std::string_view()};
@@ -58,6 +60,9 @@ class ColumnValues {
     Result<ValueLevels> peek();
     // Takes the next value, which lasts until the next call of either method.
     Result<PlainValue> next();
+    // Takes at least one value of a column that is not nested. Do not mix it with those two.
+    static constexpr std::int64_t flat_values_max = 128;
+    Status next_flat(std::vector<PlainValue>& values);
     Error damaged() const;
 
   private:

@@ -156,4 +156,33 @@ bool append_json_value(const Footer::Column& column, std::string_view value, std
     return true;
 }
 
+char* write_short_json_value(const Footer::Column& column, const PlainValue& value, std::span<char> out) {
+    const auto copy = [out](std::string_view text) {
+        return text.size() <= out.size() ? std::ranges::copy(text, out.data()).out : nullptr;
+    };
+    if (!value) return copy("null");
+    if (column.type == Physical::boolean) return value->starts_with('\0') ? copy("false") : copy("true");
+    if (column.meaning == Meaning::none && (column.type == Physical::int32 || column.type == Physical::int64)) {
+        WireReader in(*value);
+        const std::int64_t number = column.type == Physical::int32 ? in.i32() : in.i64();
+        const auto [end, fault] = std::to_chars(out.data(), out.data() + out.size(), number);
+        return fault == std::errc() ? end : nullptr;
+    }
+    if (column.type >= Physical::bytes && value->size() + 2 > out.size()) return nullptr;
+    if (column.type >= Physical::bytes && column.meaning == Meaning::text) {
+        char* at = out.data();
+        *at++ = '"';
+        bool is_plain = true;
+        for (const char c : *value) {
+            is_plain &= static_cast<unsigned char>(c) >= 0x20 && c != '"' && c != '\\';
+            *at++ = c;
+        }
+        *at++ = '"';
+        if (is_plain) return at;
+    }
+    thread_local std::string text;
+    text.clear();
+    return append_json_value(column, *value, text) ? copy(text) : nullptr;
+}
+
 }  // namespace weir::parquet::detail

@@ -10,6 +10,7 @@
 #include <array>
 #include <cstddef>
 #include <cstdlib>
+#include <unordered_set>
 
 namespace weir::record {
 namespace {
@@ -87,7 +88,14 @@ constexpr std::string_view currencies =
 bool is_currency(std::string_view word) {
     // U+20A0 to U+20BF, Unicode's currency symbols: € ₹ ₩ ₽ and others.
     if (word.size() == 3 && word.starts_with("\xE2\x82") && static_cast<unsigned char>(word[2]) >= 0xA0) return true;
-    return word.find(' ') == word.npos && currencies.find(concat(' ', word, ' ')) != currencies.npos;
+    // Every text field of a CSV file that has a digit comes here.
+    static const std::unordered_set<std::string_view> words = [] {
+        std::unordered_set<std::string_view> all;
+        for (std::size_t at = 1; at < currencies.size(); at = currencies.find(' ', at) + 1)
+            all.insert(currencies.substr(at, currencies.find(' ', at) - at));
+        return all;
+    }();
+    return words.contains(word);
 }
 
 std::string_view without_spaces(std::string_view text) {

@@ -18,9 +18,12 @@ class JsonValidator {
         : schema_(schema), steps_left_(1'000 + 8 * schema.rules.size() + 32 * bytes) {}
 
     Status run(const JsonNode& root) {
+        const std::size_t steps_max = steps_left_;
         const bool is_valid = check(schema_.root, root);
         if (gave_up_)
-            return Error{Errc::invalid_argument, "$: checking this event takes too many steps; simplify the schema"};
+            return make_error(Errc::invalid_argument,
+                              "$: checking this event takes too many steps: the limit for its size is ", steps_max,
+                              " steps, in ", 4 * depth_max, " levels of subschemas; simplify the schema");
         return is_valid ? Status() : Status(fault_.error());
     }
 

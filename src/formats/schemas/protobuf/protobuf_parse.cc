@@ -110,7 +110,7 @@ class ProtoFiles {
 
     static Error wrong(std::string_view what) { return {Errc::invalid_argument, std::string(cut_utf8(what, 400))}; }
 
-    // The library's parsers recurse without a bound of their own.
+    // The library's parsers recurse without a bound of their own. It takes 31 messages, and a oneof in the last.
     static Status check_depth(const std::string& text) {
         pb::io::ArrayInputStream input(text.data(), static_cast<int>(text.size()));
         TextErrors ignored;
@@ -121,7 +121,7 @@ class ProtoFiles {
             if (c == '{' || c == '<') open.push_back(c == '{' ? '}' : '>');
             if (!open.empty() && c == open.back()) open.pop_back();
             if (open.size() > depth_max / 2)
-                return make_error(Errc::too_large, "the schema is nested deeper than ", depth_max / 2);
+                return make_error(Errc::too_large, "the schema is nested deeper than ", depth_max / 2 - 1, " messages");
         }
         return {};
     }

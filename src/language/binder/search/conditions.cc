@@ -7,6 +7,7 @@
 #include "binder/search_calls.h"
 #include "binder/tokens.h"
 #include "binder/type_set.h"
+#include "binder/zones.h"
 #include "record/event_fields.h"
 #include "record/json.h"
 #include "record/json_look_up.h"
@@ -273,7 +274,9 @@ class SearchCompiler {
 
     Result<SearchCondition> compare(const ShapeColumn& column, std::string_view sign, std::string value) {
         const binder::TypeSet type = binder::set_named(column.second);
-        if (zone_ && (type.is_time() || type.has(binder::of::microseconds)) && !type.has(binder::of::local))
+        const auto place = std::ranges::find(shape_.columns, column) - shape_.columns.begin();
+        if (zone_ && (type.is_time() || type.has(binder::of::microseconds)) &&
+            !is_wall_clock_column(shape_, static_cast<std::size_t>(place)))
             value = zone_->with_offset(value).value_or(value);
         const bool is_truth = type.is(binder::of::boolean) && (same_word(value, "true") || same_word(value, "false"));
         const bool is_bare = is_truth || (!type.may_be_text() && record::number_of_text(value));

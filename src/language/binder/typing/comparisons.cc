@@ -3,6 +3,7 @@
 #include "base/semantics_rules.h"
 #include "base/utf8.h"
 #include "binder/periods.h"
+#include "binder/samples.h"
 #include "binder/tokens.h"
 #include "binder/typing/early_rules.h"
 #include "binder/typing/equality.h"
@@ -276,6 +277,10 @@ class Comparisons {
                 convert(value, "weir_json_order($1)");
                 forms[c] = "weir_json_order($1)";
             }
+            if (node.written != nullptr && type.has(of::any) && groups_members(typed_, column)) {
+                group_members(typed_, value);
+                forms[c] = "weir_group_key($1)";
+            }
             const bool is_untyped = column.is_json() || column.has(of::computed);
             if (has_affinity(value) && !(is_text && is_untyped && converts_all())) continue;
             if (is_text && column.is_number()) convert(value, "weir_json_order($1)");
@@ -356,7 +361,9 @@ class Comparisons {
         if (node.calls({"weir_time"})) return;
         if (is_refused_time(typed_, node))
             return typed_.fail_near(
-                node, "a TIMESTAMP can only be compared with a time, such as '2015-05-18T00:00:00Z' or '2015-05-18'");
+                node,
+                "a TIMESTAMP can only be compared with a time, such as '2015-05-18T00:00:00Z' or '2015-05-18'. "
+                "For another format, write strptime('18/05/2015', '%d/%m/%Y')");
         // '2015-05-18' + 3600000 is an hour later, and not 3602015.
         Nodes texts;
         for (const Term& term : terms_of(node))
@@ -427,36 +434,39 @@ class Comparisons {
         }
     }
 
-    // Text is read as a number in every form of a comparison with one. By itself, a TEXT column would spell the number
-    // in an equality, and so would miss '007'. Returns false if the older rules apply.
-    bool text_meets_number(const Sides& sides, Asks asks) {
+    // A TEXT column equals a number only in its shortest spelling, so `k = 7` misses '007'. Computed text is read as a
+    // number. This warns wherever the difference can show.
+    void warn_of_text_beside_number(const Sides& sides, Asks asks) {
         Nodes texts = sides.all;
         std::erase_if(texts, [](const Node* part) { return !part->type.is_text(); });
-        if (texts.empty() || !sides.has_number || sides.has_truth || sides.has_date || !sides.json.empty())
-            return false;
+        if (texts.empty() || !sides.has_number || sides.has_truth || sides.has_date || !sides.json.empty()) return;
         // A token's parameter equals only its own spelling (equality.h).
         const auto is_given = [](const Node* part) { return part->type.has(of::given); };
-        if (asks == Asks::equality && std::ranges::any_of(sides.all, is_given)) return false;
-        const bool converts_already = sides.literals.empty() && texts.size() == sides.texts.size();
-        if (converts_already || !typed_.corrects("a TEXT column that is '007' does not equal the number 7"))
-            return false;
-        // `k IN (7, '8')` does not say whether '08' matches.
-        for (const Node* literal : sides.literals)
-            if (asks == Asks::order || record::number_of_text(literal->text))
-                typed_.warn(WarningCode::mixed_types,
-                            concat("TEXT is compared with both a number and a text, ", typed_.near(*literal),
-                                   "; write all of them in quotes to compare as text, or none to compare as numbers"));
-        if (asks == Asks::order) return false;
-        for (Node* part : sides.all)
-            if (is_beyond_64_bits(part)) rewrite(*part, Kind::string, part->text);  // its text keeps its digits too
-        for (Node* text : texts)
-            convert(*text, "weir_json_order($1)");
-        return true;
+        if (asks == Asks::equality && std::ranges::any_of(sides.all, is_given)) return;
+        const bool is_converted = sides.literals.empty() && texts.size() == sides.texts.size();
+        if (is_converted || !typed_.corrects("a TEXT column that is '007' does not equal the number 7")) return;
+        // `k BETWEEN 7 AND '9'` does not say whether '10' is within.
+        if (asks == Asks::order && !sides.literals.empty())
+            typed_.warn(WarningCode::mixed_types,
+                        concat("TEXT is compared with both a number and a text, ", typed_.near(*sides.literals[0]),
+                               "; write all of them in quotes to compare as text, or none to compare as numbers"));
+        const Node* shortest = nullptr;
+        for (const Node* part : asks == Asks::order ? Nodes() : sides.all) {
+            if (part->kind != Kind::number) continue;
+            if (shortest == nullptr || part->text.size() < shortest->text.size()) shortest = part;
+            if (is_beyond_64_bits(part) || has_spare_zeros(part->text))
+                typed_.warn_of_value(*part, WarningCode::mixed_types,
+                                     concat(typed_.near(*part), ": TEXT is compared with a number that has several ",
+                                            "spellings; write the text in quotes, or compare CAST(x AS DECIMAL)"));
+        }
+        if (const StoredValue* origin = origin_of(*texts[0]); origin != nullptr && shortest != nullptr)
+            typed_.note_sampled({SampledUse::As::code, *origin, {}, shortest->text});
     }
 
     void values(const Nodes& parts, Asks asks, bool is_list) {
+        if (asks == Asks::equality && compare_members(typed_, parts)) return;
         Sides sides = sides_of(parts, asks);
-        if (text_meets_number(sides, asks)) return;
+        warn_of_text_beside_number(sides, asks);
         if (asks == Asks::equality && converts_all()) meet_stored_text(sides, is_list);
         // Ids beyond 64 bits are equal if their digits are.
         if (asks == Asks::equality && !sides.json.empty() && std::ranges::any_of(parts, is_beyond_64_bits)) {
@@ -641,28 +651,6 @@ class Comparisons {
     bool tests_truth_ = false;  // the present node is IS TRUE or IS FALSE
 };
 
-// Adds to `k = 120` the ranges of a TEXT column that hold every spelling of the number, such as '0120', '120.0', '12e1'
-// and '1.2e2', so that its index still serves.
-void add_spelling_bounds(TypedTree& typed, Node& equality) {
-    const std::size_t side = equality.args[0]->kind == Kind::number ? 1 : 0;
-    const Node &read = *equality.args[side], &number = *equality.args[1 - side];
-    if (!read.calls({"weir_json_order"}) || read.args[0]->kind != Kind::column ||
-        read.args[0]->stored_text == nullptr || number.kind != Kind::number || !is_digits(number.text))
-        return;
-    std::string form = "($1 AND ($2 < '1'";
-    const auto add = [&form](std::string_view start, char from, char to) {
-        append_all(form, " OR ($2 >= '", start, from, "' AND $2 < '", start, to, "')");
-    };
-    if (const std::size_t first = number.text.find_first_not_of('0'); first != std::string::npos) {
-        const std::string digits = number.text.substr(first, number.text.find_last_not_of('0') + 1 - first);
-        append_all(form, " OR ($2 >= '", digits, "' AND $2 < '", digits, "1')");
-        add(digits, 'E', 'f');
-        for (std::size_t whole = 1; whole < digits.size(); ++whole)
-            add(digits.substr(0, whole), '.', '/');
-    }
-    TypedTree::replace(equality, *typed.verbatim(form + "))", equality, {typed.detach(equality), read.args[0]}));
-}
-
 }  // namespace
 
 void convert_comparisons(TypedTree& typed, Node& root) {
@@ -675,7 +663,6 @@ void add_index_bounds(TypedTree& typed, Node& condition) {
     if (condition.kind == Kind::all_of || condition.kind == Kind::any_of)
         for (Node* part : condition.args)
             add_index_bounds(typed, *part);
-    if (condition.is(Op::equal)) add_spelling_bounds(typed, condition);
     if (!is_comparison(condition) || condition.op == Op::not_equal) return;
     const Node& bucket = *condition.args[0];
     Node* value = condition.args[1];

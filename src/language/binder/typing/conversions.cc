@@ -82,6 +82,9 @@ class Conversions {
         if (node.type.is_json() || node.type.is_text()) typed_.convert(node, "weir_number($1)", read_number);
         if (!is_in_sum && node.type.is_mixed_time()) typed_.convert(node, "epoch_ms($1)", of::integer);
     }
+    void note_number(const Node& node) {
+        if (node.type.is_json() || node.type.is_text()) typed_.note_sampled(SampledUse::As::number, node);
+    }
     void check_time(const Node& node) {
         if (is_string(node) && is_refused_time(typed_, node))
             typed_.fail_near(node, "expected a time, such as '2015-05-18T00:00:00Z' or '2015-05-18'");
@@ -216,6 +219,7 @@ class Conversions {
         if (takes == condition) convert_condition(typed_, node);
         if (takes == key) convert_sort_key(typed_, node);
         if (takes == moment) date_argument(call, index);
+        if (call.written != nullptr && (takes == number || takes == quantity)) note_number(node);
         // An aggregate reads numbers from text by itself.
         if ((takes != number && takes != integer) || kind != types::Kind::scalar) return;
         to_number(node);
@@ -379,6 +383,7 @@ class Conversions {
             if (node.is(Op::divide)) promote(typed_, *operand);
             if (is_sum(node)) continue;
             check_number(*operand);
+            note_number(*operand);
             to_number(*operand, summed_products_.contains(&node));
         }
     }
@@ -418,6 +423,7 @@ class Conversions {
             else if (term->kind == Kind::string && !record::parse_time(term->text) &&
                      std::ranges::none_of(values, is_stamp))
                 check_number(*term);
+            note_number(*term);
             to_number(*term, true);
         }
         // The early rules read +x as a number, even after they had read x as a time.

@@ -101,10 +101,33 @@ void group_by_value(TypedTree& typed, Node& value) {
         typed.apply(value, "json_canonical($1)", value.type);
 }
 
+bool groups_members(TypedTree& typed, TypeSet type) {
+    return type.has(of::any) && typed.corrects("a member that is 9 in some events and \"9\" in others has two groups");
+}
+
 void group_members(TypedTree& typed, Node& value) {
-    if (value.type.has(of::any) && !value.calls({"weir_group_key"}) &&
-        typed.corrects("a member that is 9 in some events and \"9\" in others has two groups"))
+    if (!value.calls({"weir_group_key"}) && groups_members(typed, value.type))
         typed.apply(value, "weir_group_key($1)", value.type);
+}
+
+std::string one_spelling_form(std::size_t column) {
+    return concat("weir_one_spelling($1, ", column, ")");
+}
+
+bool compare_members(TypedTree& typed, const Nodes& sides) {
+    const auto is_member_value = [](const Node* side) { return side->type.has(of::any); };
+    if (sides.size() < 2 || !std::ranges::all_of(sides, is_member_value) || !groups_members(typed, of::any))
+        return false;
+    // SQLite can index the column of a subquery or view, but no function of it. Such a join would take quadratic time.
+    const Node &a = *sides[0], &b = *sides[1];
+    if (typed.is_query() && sides.size() == 2 && a.from != b.from &&
+        (a.kind == Kind::column || b.kind == Kind::column) && a.from != nullptr && b.from != nullptr) {
+        if (a.origin != nullptr && b.origin != nullptr) typed.note_sampled({SampledUse::As::key, *a.origin, *b.origin});
+        return true;
+    }
+    for (Node* side : sides)
+        group_members(typed, *side);
+    return true;
 }
 
 bool is_stored_json(const Node* value, TypeSet type) {

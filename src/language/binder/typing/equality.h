@@ -13,6 +13,13 @@ namespace weir::sql::binder {
 void group_by_value(TypedTree& typed, Node& value);
 // The same for a member: a number and the text that is its shortest spelling are one value.
 void group_members(TypedTree& typed, Node& value);
+// Gives the values of a column of DISTINCT or of a UNION the same effect. Their numbers all become text, or all become
+// numbers, as the first one is. So a member that has only one spelling shows as it was sent. `column` tells such
+// columns apart.
+std::string one_spelling_form(std::size_t column);
+bool groups_members(TypedTree& typed, TypeSet type);  // whether the two rules above apply
+// The same for the sides of an equality, if all are members. Returns false if they are not.
+bool compare_members(TypedTree& typed, const Nodes& sides);
 // Says whether DISTINCT and UNION respell a column. JSON that a function builds keeps the order of its members.
 bool is_stored_json(const Node* value, TypeSet type);
 // Converts the sides of an equality if they are JSON documents. Returns false if they are not.

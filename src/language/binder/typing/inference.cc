@@ -150,6 +150,8 @@ TypeSet call_type(const TypedTree& typed, const Node& node) {
         case types::Rule::numeric:
             return of::number;
         case types::Rule::mean:
+            // A query's zone is applied before the argument is converted, and must know that the result is a time.
+            if (first.is(of::microseconds) && typed.semantics() >= since::corrected_results) return of::timestamp;
             if (first.is(of::stamp) &&
                 (node.text != "avg" || !typed.is_query() || typed.semantics() >= since::corrected_results))
                 return of::timestamp;
@@ -264,6 +266,11 @@ TypeSet infer(const TypedTree& typed, Node& node) {
     if (typed.is_early()) return early::type_of(typed, node) | marks;
     if (node.kind == Kind::collate || node.is(Op::unary_plus)) return node.args[0]->type;
     TypeSet type = present_type(typed, node);
+    // An instant that a local time has only chosen or moved stays an instant.
+    const TypeSet first = node.args.empty() ? TypeSet{} : node.args[0]->type;
+    const bool gives_first_instant = node.kind == Kind::call && first.is(of::stamp | of::microseconds) &&
+                                     !first.has(of::local) && branches_of(node).empty();
+    if (type.is(of::boolean | of::interval) || gives_first_instant) marks = marks.without(of::local);
     if (type.has(of::integer) && type.has(of::real)) type = type | (below & (of::promoted | of::wide));
     return type | marks | (keeps_stored_form(node) && !type.has(of::text) ? TypeSet{} : of::computed);
 }

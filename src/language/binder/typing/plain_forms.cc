@@ -5,6 +5,8 @@
 #include "binder/typing/early_rules.h"
 #include "binder/typing/inference.h"
 #include "binder/typing/steps.h"
+#include "binder/typing/time_zone.h"
+#include "binder/zones.h"
 #include "record/json_look_up.h"
 #include "record/subtypes.h"
 #include "record/time.h"
@@ -607,13 +609,24 @@ class PlainForms {
         const Plain time = lower(*args[0]);
         settle(*args[0], time);
         finish(*args[1]);
-        if (same_word(literal_of(*args[1]).value_or(""), "utc") && typed_.zone().empty()) {
+        const bool is_utc = same_word(literal_of(*args[1]).value_or(""), "utc");
+        if (is_utc && typed_.zone().empty()) {
+            // That makes an instant of a TIMESTAMP LOCAL.
+            for (Node* part = args[0]; part != nullptr; part = part->args.empty() ? nullptr : part->args[0])
+                if (part->bucket.zone == wall_clock_zone) part->bucket = {};
             become(node, "weir_timestamp($1)", {args[0]});
             node.keeps_microseconds = true;
             return {.has_zone = true};
         }
         // As in PostgreSQL, what a local clock shows is converted back.
-        const bool is_local = time.has_zone ? !*time.has_zone : has_local_time(*args[0]);
+        const bool is_stored_local = !time.has_zone && is_wall_clock(*args[0]);
+        // A flow does not know which columns are LOCAL, so it would convert them the other way.
+        if (is_stored_local && !is_utc)
+            typed_.warn(WarningCode::mixed_types,
+                        concat(args[0]->source, " has no time zone. If it is a time of that zone, write ",
+                               args[0]->source, "::timestamp AT TIME ZONE ... If it is in UTC, write ", args[0]->source,
+                               " AT TIME ZONE 'UTC' AT TIME ZONE ..."));
+        const bool is_local = time.has_zone ? !*time.has_zone : has_local_time(*args[0]) || (is_stored_local && is_utc);
         become(node, is_local ? "weir_utc($1, $2)" : "weir_local($1, $2)", args);
         return {};
     }
@@ -741,7 +754,8 @@ class PlainForms {
             const std::string shift = concat("weir_interval(", offset->ms, ")");
             // Days start at the same local time, also when the clock changes.
             const auto size = record::parse_interval(plain_literal(*args[0]).value_or(""));
-            const bool is_local = !typed_.zone().empty() && size && is_whole_days(*size);
+            const bool is_local = !typed_.zone().empty() && size && is_whole_days(*size) && !is_wall_clock(*args[1]);
+            if (is_local) typed_.note_zone_use(node);
             const std::string zone = ", " + quote_string(typed_.zone()) + ")";
             const std::string time = is_local ? "weir_local(weir_timestamp($2)" + zone : "weir_timestamp($2)";
             const std::string start = concat("bucket(", time, " - ", shift, ", $1) + ", shift);

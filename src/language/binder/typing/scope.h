@@ -25,6 +25,7 @@ struct Column {
     std::string table = {};
     const syntax::Expr* value = nullptr;     // the one item that gives it, if it is the column of a subquery
     const Member* stored_text = nullptr;     // of a subquery: the stored TEXT column that it shows
+    const StoredValue* origin = nullptr;     // of a subquery: see Node
     std::optional<Member> bare_column = {};  // the stream's column, if that reads a bare value
     bool is_event_time = false;              // of a stream, or of the stream that a subquery reads first
     bool is_other_time = false;              // it comes from the events of a stream, but not from their time

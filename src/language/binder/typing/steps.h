@@ -67,7 +67,7 @@ void promote(TypedTree& typed, Node& number);
 void convert_comparisons(TypedTree& typed, Node& root);
 
 // `bucket(ts, '1h') = x` says something of ts that a scan can prune by: x <= ts < x + 1h. The comparison stays, and
-// gets those bounds beside it, so no row's answer changes. So does the equality of a TEXT column with a whole number.
+// gets those bounds beside it, so no row's answer changes.
 void add_index_bounds(TypedTree& typed, Node& condition);
 
 }  // namespace weir::sql::binder

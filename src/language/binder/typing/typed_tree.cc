@@ -244,6 +244,16 @@ bool TypedTree::corrects(std::string_view old_result) {
     return false;
 }
 
+void TypedTree::note_sampled(SampledUse use) {
+    if (std::ranges::count(sampled_, use.as, &SampledUse::as) < std::ptrdiff_t{warnings_max} &&
+        std::ranges::count(sampled_, use) == 0)
+        sampled_.push_back(std::move(use));
+}
+
+void TypedTree::note_sampled(SampledUse::As as, const Node& value) {
+    if (const StoredValue* origin = origin_of(value)) note_sampled({as, *origin});
+}
+
 bool TypedTree::is_guarded(const Node& node) const {
     return node.written != nullptr && guard_of(tree_, arguments_, *node.written) != Guard::none;
 }
@@ -268,8 +278,11 @@ void TypedTree::warn_of_word(const Node& literal, bool is_equality, std::string 
             return around.span.first <= literal.token && literal.token < around.span.last &&
                    (around.is_negated || around.op == Op::not_equal || around.op == Op::logical_not);
         };
-        if (is_sent && std::ranges::any_of(tree_.exprs, negates_it) && !is_guarded(literal))
-            warn_in_change(WarningCode::not_a_number, text + ", so it excludes no row; send a number");
+        if (is_sent && std::ranges::any_of(tree_.exprs, negates_it) && !is_guarded(literal)) {
+            text += ", so it excludes no row; send a number, or switch the condition off, as in ?1 = 'all' OR n <> ?1";
+            if (!literal.text.empty()) return warn(WarningCode::not_a_number, std::move(text));
+            warn_in_change(WarningCode::not_a_number, text);
+        }
         return warn_of_value(literal, WarningCode::unequal_to_numbers, std::move(text));
     }
     warn_of_value(literal, WarningCode::not_a_number,
@@ -326,6 +339,15 @@ bool is_truth_word(const Node& node) {
 
 bool is_refused_time(const TypedTree& typed, const Node& node) {
     return node.kind == Kind::string && typed.argument_of(node) == nullptr && !record::parse_time(node.text);
+}
+
+const StoredValue* origin_of(const Node& node) {
+    const Node* at = &node;
+    while (at->origin == nullptr && !at->args.empty() &&
+           at->calls({"min", "max", "first", "last", "any_value", "arg_min", "arg_max", "lag", "lead", "first_value",
+                      "last_value", "weir_json_key", "weir_json_value", "weir_one_spelling", "weir_only"}))
+        at = at->args[0];
+    return at->origin;
 }
 
 bool is_sum(const Node& node) {

@@ -34,6 +34,7 @@ using syntax::Kind;
 using syntax::Op;
 
 struct Node;
+struct Source;
 using Nodes = std::vector<Node*>;
 
 struct Hole {
@@ -63,6 +64,8 @@ struct Node {
     bool counts_days = false;             // an interval that was written in days or weeks
     TimeBucket bucket = {};               // of a column
     const Member* stored_text = nullptr;  // of a column: the TEXT column of a table that it shows
+    const StoredValue* origin = nullptr;  // of a column or member: what it shows. See origin_of()
+    const Source* from = nullptr;         // the same: it only tells the entries of FROM apart
     bool is_event_time = false;           // of a column: see Column
     bool is_other_time = false;           // the same
 
@@ -98,6 +101,8 @@ class TypedTree {
     bool is_query() const { return is_query_; }
     const std::string& zone() const { return zone_; }  // of a query; empty: UTC
     void set_zone(std::string zone) { zone_ = std::move(zone); }
+    void note_zone_use(const Node& node) { zone_use_ = zone_use_.value_or(node.token); }  // its value depends on zone()
+    std::optional<std::size_t> zone_use() const { return zone_use_; }                     // the first such token
 
     // Nodes for `expr` and all below it, except in queries, FILTER and OVER. `finish` sees each, children first.
     Node* import(const syntax::Expr& expr, const std::function<void(Node&)>& finish);
@@ -150,6 +155,9 @@ class TypedTree {
     void warn(WarningCode code, std::string text);
     const Warnings& warnings() const { return warnings_; }
     void warn_in_change(WarningCode code, std::string text);  // see RewrittenQuery::doubts_in_change
+    void note_sampled(SampledUse use);
+    void note_sampled(SampledUse::As as, const Node& value);  // if it has an origin
+    const std::vector<SampledUse>& sampled() const { return sampled_; }
     const Warnings& doubts_in_change() const { return doubts_in_change_; }
     std::string near(const Node& node) const { return place_of(tree_.tokens[node.token]); }  // "near 'x'"
 
@@ -165,6 +173,7 @@ class TypedTree {
     const bool is_query_;
     const std::span<const Argument> arguments_;
     std::string zone_;
+    std::optional<std::size_t> zone_use_;
     std::deque<Node> nodes_;
     std::deque<std::string> texts_;  // of the nodes that were made
     int step_ = 1;
@@ -172,6 +181,7 @@ class TypedTree {
     std::optional<Error> fault_;
     Warnings warnings_, doubts_in_change_;
     std::vector<std::string> old_results_;
+    std::vector<SampledUse> sampled_;
 };
 
 Binding binding_of(const Node& node);
@@ -182,6 +192,8 @@ bool is_truth_word(const Node& node);                     // TRUE or FALSE, or a
 // Whether `node` is a string literal that is not a valid time. Parameters are exempt: they fail only if a row needs
 // them, so that ?1 = '' OR ts > ?1 works.
 bool is_refused_time(const TypedTree& typed, const Node& node);
+// The stored value of which it is one, also behind a function such as max() or lag(). Null: it is computed.
+const StoredValue* origin_of(const Node& node);
 bool is_sum(const Node& node);
 bool is_product(const Node& node);
 bool is_member(const Node& node);      // -> and ->>

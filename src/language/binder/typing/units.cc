@@ -103,8 +103,10 @@ void check_time_sum(TypedTree& typed, const std::vector<Term>& terms) {
         const TypeSet type = term.value->type;
         // What is subtracted may be a time, as in ts - epoch_ms(x).
         if (term.is_taken && bare(*term.value).calls({"epoch_ms", "weir_time"})) return;
-        if (type.is(of::number | of::decimal | of::text | of::json | of::any) && !type.has(of::days | of::scaled))
-            check_added_number(typed, *term.value, is_from_now);
+        if (!type.is(of::number | of::decimal | of::text | of::json | of::any) || type.has(of::days | of::scaled))
+            continue;
+        check_added_number(typed, *term.value, is_from_now);
+        if (term.is_taken) typed.note_sampled(SampledUse::As::length, *term.value);
     }
 }
 
@@ -118,7 +120,7 @@ void check_compared_lengths(TypedTree& typed, const Nodes& values) {
     };
     if (std::ranges::any_of(values, divides_as_seconds))
         typed.warn(
-            WarningCode::bare_number,
+            WarningCode::assumed_unit,
             "a length of time is milliseconds, and is divided as if it were seconds; compare it with an INTERVAL, "
             "or write extract(epoch FROM b - a) for its seconds");
     if (std::ranges::none_of(values, is_length)) return;
@@ -129,7 +131,9 @@ void check_compared_lengths(TypedTree& typed, const Nodes& values) {
         if ((!is_number && !spells_number(*value)) || constant_of(*value) == 0) continue;
         const BareNumber compared(*value);
         std::string doubt = compared.doubt("that is compared with a length of time");
-        if (compared.counts_seconds() || (is_age && compared.is_odd()))
+        if (is_age && compared.counts_seconds())
+            typed.warn(WarningCode::assumed_unit, std::move(doubt));
+        else if (compared.counts_seconds() || (is_age && compared.is_odd()))
             typed.warn(WarningCode::bare_number, std::move(doubt));
         else if (is_age)
             typed.warn_in_change(WarningCode::bare_number, std::move(doubt));

@@ -430,11 +430,16 @@ std::optional<Value> Translator::own_call(const Expr& expr, Values& args, Scope&
     if (function == nullptr || function->help.empty() || function->kind == types::Kind::table ||
         !function->parameters.accepts(args.size()) || has_word("date time json", expr.text))
         return std::nullopt;
+    const bool cuts_local_time = expr.text == "bucket" && args.size() == 2 && args[0].type == Type::timestamp;
     Values alike;
     std::vector<Type> wanted;
     for (const Value& arg : args) {
-        const std::optional<Type> type =
+        std::optional<Type> type =
             argument_type(function->parameters.at(wanted.size()), arg.is_absent ? Type::unknown : arg.type);
+        // No zone moves a time that has none.
+        const bool is_wall_clock = expr.text == "date_diff" ? arg.type == Type::timestamp || arg.type == Type::date
+                                                            : cuts_local_time && wanted.empty();
+        if (type && is_wall_clock) type = Type::timestamp;
         if (!type) return std::nullopt;
         wanted.push_back(*type);
         if (*type == Type::unknown) alike.push_back(arg);
@@ -446,7 +451,7 @@ std::optional<Value> Translator::own_call(const Expr& expr, Values& args, Scope&
                                                                        : convert(args[i], wanted[i]);
     if (expr.text == "mod" && is_integer(args[0].type) && is_integer(args[1].type))
         return made("(" + joined(args, " % ") + ")", unify(args));
-    const Type gives = result_type(*function, args, common);
+    const Type gives = cuts_local_time ? Type::timestamp : result_type(*function, args, common);
     if (expr.text == "round" && args.size() == 1 && (args[0].type == Type::float4 || args[0].type == Type::float8))
         args[0].sql = half_to_even(args[0].sql);
     if (view_ && expr.text == "today") return made("CAST(weir_local(now(), 'UTC') AS DATE)", gives);

@@ -1,5 +1,5 @@
 // pg_catalog and information_schema. A few relations are queries over sys.columns or constants, and the others are
-// empty. They report the primary keys of tables, and no DEDUP KEY, because that is unique only for a time.
+// empty. They report indexes and the primary keys of tables, and no DEDUP KEY, because that is unique only for a time.
 //
 // The translation leaves out what reads only empty relations, so tools can use syntax and functions there that we lack.
 #include "base/number_text.h"
@@ -14,9 +14,9 @@
 namespace weir::pgsql::detail {
 namespace {
 
-// In `from`, $1 is type_table(), $2 `of_columns`, $3 the settings, $4 `activity_table`, $5 zone_table() and $6
-// `of_keys`. In `columns`, $1 is the database, $2 the user and $3 `shown_default`. A column that it does not name is
-// NULL, but in pg_catalog 0 or false if its type has that.
+// In `from`, $1 is type_table(), $2 `of_columns`, $3 the settings, $4 `activity_table`, $5 zone_table(), $6
+// `of_keys` and $7 index_table(). In `columns`, $1 is the database, $2 the user and $3 `shown_default`. A column that
+// it does not name is NULL, but in pg_catalog 0 or false if its type has that.
 struct Filled {
     std::string_view name;
     std::string_view from;
@@ -37,6 +37,13 @@ constexpr std::string_view of_keys =
     "(SELECT oid, oid + 2147483648 AS key_oid, \"table\" AS rel, \"table\" || '_pkey' AS key_name, count(*) AS parts, "
     "json_group_array(position ORDER BY key_position) AS places, json_group_array(0) AS zeros "
     "FROM sys.columns WHERE key_position IS NOT NULL GROUP BY oid, \"table\") AS k";
+// A row for each column of each index, including those of keys.
+constexpr std::string_view of_index_parts =
+    "(SELECT oid, oid + 2147483648 AS key_oid, \"table\" AS rel, \"table\" || '_pkey' AS key_name, true AS is_primary, "
+    "true AS is_unique, key_position AS part, position, \"column\" AS col FROM sys.columns WHERE key_position IS NOT "
+    "NULL UNION ALL SELECT c.oid, i.oid, i.relation, i.name, false, i.is_unique, j.key + 1, c.position, c.\"column\" "
+    "FROM sys.indexes AS i, json_each(i.columns) AS j, sys.columns AS c WHERE c.\"table\" = i.relation AND "
+    "c.\"column\" = j.value) AS p";
 constexpr std::string_view of_namespaces =
     "(VALUES (11, 'pg_catalog'), (2200, 'public'), (2201, 'sys'), (2202, 'information_schema'))";
 
@@ -110,14 +117,17 @@ constexpr Filled filled_relations[] = {
 // These are filled only for a query that asks for keys. Its pg_class also has their indexes.
 constexpr Filled key_relations[] = {
     {"pg_class",
-     "(SELECT oid, rel, iif(is_view, 'v', 'r') AS kind, count(*) AS parts, max(key_position) IS NOT NULL AS has_key "
-     "FROM $2 GROUP BY rel, oid, is_view UNION ALL SELECT key_oid, key_name, 'i', parts, false FROM $6)",
+     "(SELECT oid, rel, iif(is_view, 'v', 'r') AS kind, count(*) AS parts, "
+     "max(key_position) IS NOT NULL OR rel IN (SELECT relation FROM sys.indexes) AS has_key "
+     "FROM $2 GROUP BY rel, oid, is_view UNION ALL SELECT key_oid, key_name, 'i', parts, false FROM $7)",
      "oid=oid;relname=rel;relnamespace=2200;reltype=iif(kind = 'i', 0, oid);relowner=10;relam=iif(kind = 'i', 403, 0);"
      "reltuples=-1;relhasindex=has_key;relpersistence='p';relkind=kind;relnatts=parts;relispopulated=true;"
      "relreplident=iif(kind = 'r', 'd', 'n')"},
     {"pg_am", "(SELECT 1)", "oid=403;amname='btree';amtype='i'"},
-    {"pg_index", "$6",
-     "indexrelid=key_oid;indrelid=oid;indnatts=parts;indnkeyatts=parts;indisunique=true;indisprimary=true;"
+    {"pg_indexes", "$7", "schemaname='public';tablename=rel;indexname=key_name;indexdef=definition"},
+    {"pg_index", "$7",
+     "indexrelid=key_oid;indrelid=oid;indnatts=parts;indnkeyatts=parts;indisunique=is_unique;"
+     "indisprimary=is_primary;"
      "indimmediate=true;indisvalid=true;indisready=true;indislive=true;indkey=places;indcollation=zeros;"
      "indclass=zeros;indoption=zeros"},
     {"pg_constraint", "$6",
@@ -160,6 +170,17 @@ std::string type_table() {
         if (row.array != 0) rows += fill(",($1,'_$2','ARRAY',-1,'A',$3,0,'array_')", {array, row.name, oid});
     }
     return "(VALUES " + rows.substr(1) + ")";
+}
+
+std::string index_table() {
+    return fill(
+        "(SELECT oid, key_oid, rel, key_name, is_primary, is_unique, count(*) AS parts, json_group_array(position "
+        "ORDER "
+        "BY part) AS places, json_group_array(0) AS zeros, 'CREATE ' || iif(is_unique, 'UNIQUE ', '') || 'INDEX ' || "
+        "$2 "
+        "|| ' ON public.' || $3 || ' USING btree (' || string_agg($4, ', ' ORDER BY part) || ')' AS definition FROM $1 "
+        "GROUP BY oid, key_oid, rel, key_name, is_primary, is_unique) AS k",
+        {of_index_parts, quoted_identifier("key_name"), quoted_identifier("rel"), quoted_identifier("col")});
 }
 
 std::string zone_table() {
@@ -209,7 +230,7 @@ const std::string_view reserved_words =
 bool asks_for_keys(const syntax::Tree& tree) {
     return std::ranges::any_of(tree.tokens, [](const syntax::Token& token) {
         return token.is_name() &&
-               has_word("pg_index pg_constraint table_constraints key_column_usage constraint_column_usage",
+               has_word("pg_index pg_indexes pg_constraint table_constraints key_column_usage constraint_column_usage",
                         syntax::token_value(token));
     });
 }
@@ -291,11 +312,12 @@ std::optional<Source> Translator::catalog_source(std::string_view name, const st
     std::string settings;
     for (const auto& [key, value] : session_.settings)
         settings += concat(", (", syntax::quote_string(key), ", ", syntax::quote_string(value), ")");
-    out.sql += " FROM " +
-               fill(rows->from, {type_table(), fill(of_columns, {column_type_oid(is_on("weir.uuid"))}),
-                                 "(VALUES " + (settings.empty() ? "(NULL, NULL)" : settings.substr(2)) + ")",
-                                 activity_table, name == "pg_timezone_names" ? zone_table() : "", of_keys}) +
-               ")";
+    out.sql +=
+        " FROM " +
+        fill(rows->from, {type_table(), fill(of_columns, {column_type_oid(is_on("weir.uuid"))}),
+                          "(VALUES " + (settings.empty() ? "(NULL, NULL)" : settings.substr(2)) + ")", activity_table,
+                          name == "pg_timezone_names" ? zone_table() : "", of_keys, shows_keys_ ? index_table() : ""}) +
+        ")";
     return out;
 }
 
@@ -320,8 +342,11 @@ std::optional<Value> Translator::catalog_call(const Expr& expr, const Values& ar
     if (name == "pg_get_expr" && !args.empty() && args[0].type == Type::text && !args[0].is_absent) return args[0];
     // With a column's number, it gives only that column's name. The number 0 asks for the whole definition.
     if (name == "pg_get_indexdef" && args.size() == 3 && args[1].constant != "0" && !args[0].is_absent)
-        return made(fill("(SELECT $3 FROM sys.columns AS r WHERE r.oid + 2147483648 = $1 AND r.key_position = $2)",
-                         {args[0].sql, args[1].sql, quoted_identifier("r.\"column\"")}),
+        return made(fill("(SELECT $3 FROM $4 WHERE p.key_oid = $1 AND p.part = $2)",
+                         {args[0].sql, args[1].sql, quoted_identifier("p.col"), of_index_parts}),
+                    Type::text);
+    if (name == "pg_get_indexdef" && !args.empty() && !args[0].is_absent && category_of(args[0].type) == 'N')
+        return made(fill("(SELECT k.definition FROM $2 WHERE k.key_oid = $1)", {args[0].sql, index_table()}),
                     Type::text);
     if (args.size() != 1) return std::nullopt;
     if (name == "age" && is_integer(args[0].type))

@@ -44,6 +44,11 @@ bool is_spelling_of_postgres(std::string_view text, Type type) {
     return type == Type::date && (last[0] == '+' || last[0] == '-');                        // 2026-03-01 +01, from JDBC
 }
 
+// Without the cast, a time that is computed from constants would have only milliseconds.
+std::string with_all_digits(const Value& time) {
+    return time.sql == "now()" ? time.sql : "CAST(" + time.sql + " AS TIMESTAMPTZ(6))";
+}
+
 // Says whether it is the literal 'NaN' or a parameter with that value, with or without casts.
 bool is_nan_constant(const Expr& written, std::span<const Parameter> parameters) {
     const Expr* value = &written.bare();
@@ -289,6 +294,12 @@ std::string Translator::assigned(const Value& value, Type to) {
     if (to == Type::timestamp) return assigned_local_time(value);
     if (value.constant) return assigned_constant(value, to);
     if (value.type == Type::unknown) return convert(value, to).sql;  // a parameter learns its type
+    // The column would read it as base64.
+    if (to == Type::bytea && value.type != to && value.parameter == 0 && value.sql != "NULL")
+        return fail(value.token, "42804",
+                    "the column is of type bytea, but this expression is not: write x::bytea for the bytes of a "
+                    "text, or decode(x, 'base64')")
+            .sql;
     if (value.type == Type::span) return convert(value, to == Type::interval ? to : Type::text).sql;
     if (!is_moment(value.type)) return value.sql;
     if (value.type == Type::timestamp && to == Type::timestamptz && !local("").empty())
@@ -297,9 +308,11 @@ std::string Translator::assigned(const Value& value, Type to) {
                       ". If it is in UTC, as now() AT TIME ZONE 'utc' is, insert now() instead, or "
                       "SET TIME ZONE 'UTC'"));
     if (to == Type::date || to == Type::time) return as_text(convert(value, to)).sql;
+    if (value.type == Type::timestamp && to == Type::timestamptz)
+        return as_text(made(with_all_digits(value), value.type)).sql;
     if (value.type != Type::timestamptz) return category_of(to) == 'N' ? value.sql : as_text(value).sql;
     // Beside a TIMESTAMP, the text of another row would be read as a time in UTC.
-    return to == Type::timestamptz ? "rfc3339(" + value.sql + ")" : value.sql;
+    return to == Type::timestamptz ? "rfc3339(" + with_all_digits(value) + ")" : value.sql;
 }
 
 // A column's own now() is the time in UTC, and that of a `timestamp` must be the session's.
@@ -318,7 +331,7 @@ std::string Translator::assigned_local_time(const Value& value) {
         lack_ = lack_before;
         return syntax::quote_string(*value.constant);
     }
-    if (!time.constant) return time.sql == "NULL" ? time.sql : "rfc3339(" + time.sql + ")";
+    if (!time.constant) return time.sql == "NULL" ? time.sql : "rfc3339(" + with_all_digits(time) + ")";
     return syntax::quote_string(local_time_in_utc(*time.constant).value_or(*time.constant));
 }
 
@@ -337,7 +350,11 @@ std::string Translator::assigned_constant(const Value& value, Type to) {
     const std::string& text = *value.constant;
     const char category = category_of(value.type);
     if (category == 'X' || category == 'S') {
-        if (to == Type::bytea && may_be_base64(text)) notice(base64_warning);
+        if (to == Type::bytea && may_be_base64(text))
+            return fail(value.token, "22P02",
+                        "text for a bytea column could mean its own bytes or base64: write the bytes in hex, as in "
+                        "'\\x61626364', or write 'abcd'::bytea or decode('abcd', 'base64')")
+                .sql;
         if (!is_spelling_of_postgres(text, to)) return syntax::quote_string(text);
         if (is_json(to)) return assigned_array(value);
         const std::optional<Problem> lack_before = lack_;

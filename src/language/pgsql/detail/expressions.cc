@@ -694,6 +694,13 @@ Value Translator::arithmetic(const Expr& expr, Value left, Value right) {
     for (Value& side : both)
         if (type == Type::numeric && expr.op != Op::power) make_exact(side);
     if (expr.op == Op::power) return made("pow(" + joined(both) + ")", type == Type::numeric ? type : Type::float8);
+    // `n * 1.0 / 3` asks for a numeric quotient, and a double holds only its dividend exactly.
+    const auto has_point = [](const Expr* factor) {
+        return factor->kind == Kind::number && factor->text.find('.') != std::string::npos;
+    };
+    if (type == Type::numeric && expr.op == Op::divide && !expr.args.empty() &&
+        expr.args[0]->bare().op == Op::multiply && std::ranges::any_of(expr.args[0]->bare().args, has_point))
+        return made(fill("(CAST($1 AS DECIMAL) / $2)", {both[0].sql, both[1].sql}), type);
     if (!is_integer(type) && expr.op == Op::divide)
         return made(
             fill(type == Type::numeric ? "($1 * 1.0 / $2)" : "(CAST($1 AS REAL) / $2)", {both[0].sql, both[1].sql}),

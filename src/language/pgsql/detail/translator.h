@@ -181,6 +181,8 @@ class Translator {
     Translation run_stored(const syntax::Query& root, const StoredQuery& stored, bool has_local_times);
 
   private:
+    friend class RowReader;  // row_statement.cc
+
     // translate.cc
     Translation finished(Translation out);
     Value fail(std::size_t token, const char* state, std::string message);
@@ -234,7 +236,7 @@ class Translator {
     bool is_flow() const { return stored_ && stored_->definition.is_incremental(); }
     bool keeps_aliases() const { return stored_ && stored_->definition.kind != Definition::Kind::plain_view; }
     void refuse_spoiled_view();
-    void keep_zone_of_query(const Expr& call, Values& args, Type gives) const;
+    void keep_zone_of_query(const Expr& call, Values& args, Type gives);
     void shape_for_view(const syntax::Select& select, std::vector<Field>& items);
     std::string spelled(const syntax::Item& item, const std::string& name) const;
     void note_frozen_stars(const Selected& selected);

@@ -8,7 +8,9 @@
 // and on_readers_clock() serves the others.
 #include "base/ascii.h"
 #include "base/check.h"
+#include "binder/zones.h"
 #include "pgsql/detail/translator.h"
+#include "record/time.h"
 
 #include <algorithm>
 #include <utility>
@@ -108,15 +110,31 @@ Translation Translator::run_stored(const syntax::Query& root, const StoredQuery&
     return out;
 }
 
-// Our own functions count in UTC in a query on the port. In a view, the binder would give them the reader's zone.
-void Translator::keep_zone_of_query(const Expr& call, Values& args, Type gives) const {
-    if (!view_) return;
-    if (call.text == "bucket" && args.size() == 2 && args[0].type == Type::timestamptz)
-        args.push_back(text_value("UTC"));
+// Over HTTP, our own calendar functions follow the query's zone, and in a view the binder gives them the reader's. A
+// query on the port would count in UTC, so it is refused where that differs.
+void Translator::keep_zone_of_query(const Expr& call, Values& args, Type gives) {
+    std::optional<record::Interval> step;  // by which it cuts its times
+    const record::Interval month{1, 0};
+    const auto constant = [&args](std::size_t i) { return args[i].constant.value_or(""); };
+    if (call.text == "bucket" && args.size() == 2) {
+        const std::optional<std::int64_t> ms = record::parse_duration_ms(constant(1));
+        step = ms ? record::Interval{0, *ms} : record::parse_interval(constant(1)).value_or(month);
+    } else if (call.text == "date_diff") {
+        step = record::interval_of_unit(constant(0)).value_or(month);
+    } else if (call.text == "datetime" || (call.text == "strftime" && constant(0).find("%s") == std::string::npos)) {
+        step = month;
+    }
+    const bool counts_hours = call.text == "date_diff" && step && step->months == 0 && step->ms < 86'400'000;
     for (Value& arg : args) {
         if (arg.type == Type::timestamp && !is_moment(gives)) arg.sql = local_time_of(arg);
-        if (arg.type == Type::timestamptz && has_word("date_diff datediff datetime strftime", call.text))
-            arg.sql = "weir_local(" + arg.sql + ", 'UTC')";
+        if (arg.type != Type::timestamptz || !step) continue;
+        if (view_ && counts_hours) arg.sql = "weir_local(" + arg.sql + ", 'UTC')";  // a change of clocks adds none
+        if (!sql::moves_buckets(session_.time_zone, *step)) continue;
+        fail(call.token, "0A000",
+             concat("on this port, ", call.text,
+                    "() of a timestamptz would count in UTC, and not in the session's time zone ", session_.time_zone,
+                    call.text == "bucket" ? ". Write date_trunc('day', x), or name a zone: bucket(x, '1d', 'UTC')"
+                                          : ". Give it x::timestamp for the session's clock, or x AT TIME ZONE 'UTC'"));
     }
 }
 

@@ -1,6 +1,7 @@
 #include "pushdown/detail/any_order.h"
 
 #include "base/number_text.h"
+#include "pushdown/detail/grouped_subqueries.h"
 #include "types/functions.h"
 #include "types/words.h"
 
@@ -76,14 +77,18 @@ bool ignores_order(const syntax::Tree& tree, const QueryNames& names, const Scan
 
 bool is_read_in_any_order(const syntax::Tree& tree, const QueryNames& names, const QueryNames::Scope& subquery,
                           bool is_canonical) {
-    const QueryNames::Scope* const scope = subquery.reader;
-    const auto reader = scope == nullptr ? std::nullopt : ScannedSelect::of(scope->query, scope->select);
-    if (!reader || scope->select.from.size() > 1) return false;
-    const QueryNames::Source& source = names.source_of(scope->select.from[0]);
-    if (source.query != &subquery.query || (source.common != nullptr && names.uses_of(*source.common) > 1))
-        return false;
-    return aggregates_in_any_order(tree, names, *reader, [&](ScanNode value) {
-        return is_canonical && value != nullptr && names.column_of(*value) != nullptr;
+    if (subquery.reader == nullptr) {
+        const auto node = std::ranges::find(tree.exprs, &subquery.query, &syntax::Expr::query);
+        return node != tree.exprs.end() && node->kind == syntax::Kind::in_query;
+    }
+    const auto reads_it = [&](const syntax::Table* table) { return names.source_of(*table).query == &subquery.query; };
+    return std::ranges::all_of(names.scopes(), [&](const QueryNames::Scope& scope) {
+        if (std::ranges::none_of(scope.from.tables, reads_it) || reads_groups(scope.query)) return true;
+        const std::optional<ScannedSelect> reader = ScannedSelect::of(scope.query, scope.select);
+        return reader && scope.select.from.size() == 1 &&
+               aggregates_in_any_order(tree, names, *reader, [&](ScanNode value) {
+                   return is_canonical && value != nullptr && names.column_of(*value) != nullptr;
+               });
     });
 }
 

@@ -254,10 +254,13 @@ class JoinKeyPlanner {
         const ScannedSelect* select = select_of(*source.scope);
         const auto rows = source.shape ? statement_.catalog.stored_rows(source.shape->name) : std::nullopt;
         if (select == nullptr || !source.shape || !rows) return nullptr;
+        const auto scan = scans_.find(&table);
+        // The rows of a table cannot be listed by their numbers.
+        const bool reads_table = scan != scans_.end() && out_.scans[scan->second].reads_table;
+        if (reads_table && is_source(*source.shape)) return nullptr;
         Keyed& keyed = keyed_[&table] = {out_.keyed.size(), std::make_unique<PushedScan>(), nullptr};
         KeyedTable& added = out_.keyed.emplace_back(KeyedTable{.name = table.qualifier(), .rows = *rows});
-        const auto scan = scans_.find(&table);
-        if (scan != scans_.end() && !out_.scans[scan->second].finds_by_key) added.scan = scan->second;
+        if (scan != scans_.end() && !out_.scans[scan->second].finds_by_key && !reads_table) added.scan = scan->second;
         const bool is_scanned = added.scan != PushedScan::none;
         keyed.terms = std::make_unique<ScanTerms>(statement_.scanned(*select, table, *source.shape), statement_.catalog,
                                                   is_scanned ? out_.scans[added.scan] : *keyed.unused);

@@ -5,6 +5,7 @@
 #include "binder/draws.h"
 #include "binder/tokens.h"
 #include "pushdown/detail/any_order.h"
+#include "pushdown/detail/grouped_subqueries.h"
 #include "pushdown/detail/pushed_statement.h"
 #include "pushdown/detail/value_risks.h"
 #include "syntax/parser.h"
@@ -76,8 +77,8 @@ bool can_move(const syntax::Tree& tree, const syntax::Query& query, const syntax
     return true;
 }
 
-// Whether the table's rows are those of a large stream, one by one. Recurses through subqueries.
-bool has_stream_rows(const PushedStatement& statement, const syntax::Table& table,
+// Recurses through subqueries.
+bool leads_to_stream(const PushedStatement& statement, const syntax::Table& table,
                      std::set<const syntax::Query*>& met) {
     const QueryNames::Source& source = statement.names.source_of(table);
     if (source.shape) {
@@ -87,7 +88,7 @@ bool has_stream_rows(const PushedStatement& statement, const syntax::Table& tabl
     if (source.query == nullptr || !met.insert(source.query).second) return false;
     for (const syntax::Select* select : source.query->selects)
         for (const syntax::Table* inner : tables_of(select->from))
-            if (passes_rows_on(*select) && has_stream_rows(statement, *inner, met)) return true;
+            if (passes_rows_on(*select) && leads_to_stream(statement, *inner, met)) return true;
     return false;
 }
 
@@ -188,6 +189,7 @@ class SubqueryMerger {
     }
 
     // Whether each name in the SELECT means exactly one of its columns or items, and no subquery in it is correlated.
+    // One that reads groups may be, because it has no table that could capture a name.
     bool has_plain_names(const ScannedSelect& select, const MergedScope& scope) const {
         if (scope.may_have_other_columns) return false;
         // SQLite renames a subquery's column if its name is repeated, or is true or false.
@@ -196,6 +198,7 @@ class SubqueryMerger {
                 same_word(column.name, "false"))
                 return false;
         return std::ranges::all_of(select.nodes, [&](ScanNode node) {
+            if (node->query != nullptr && reads_groups(*node->query)) return reads_only_its_scope(*node->query, scope);
             if (node->query != nullptr) return names_.is_closed(*node->query);
             const auto found = names_.references().find(node);
             if (found == names_.references().end()) return true;
@@ -204,6 +207,14 @@ class SubqueryMerger {
             for (std::size_t i = 1; i < columns.size(); ++i)
                 if (!find_named(columns[i]->table->using_columns, columns[i]->name)) return false;
             return found->second.scope == &scope;
+        });
+    }
+
+    bool reads_only_its_scope(const syntax::Query& query, const MergedScope& scope) const {
+        return std::ranges::all_of(names_.references(), [&](const auto& entry) {
+            const MergedScope* meant = entry.second.scope;
+            return !is_within(entry.first->span.first, query.span) || meant == &scope ||
+                   (meant != nullptr && is_within(meant->select.span.first, query.span));
         });
     }
 
@@ -481,10 +492,9 @@ std::optional<MergeStep> next_merge_step(const PushedStatement& statement) {
         // Scans for window functions handle the subqueries below them (window_scans.h).
         if (!groups && std::ranges::any_of(reader->nodes, &syntax::Expr::over)) continue;
         const bool sorts = groups || scope.select.is_distinct || !reader->order_by.empty();
-        if (!sorts && scope.select.where == nullptr && scope.select.from.size() == 1) continue;
+        if (!works_on_rows(scope) && !reader->is_compound) continue;
         for (const syntax::Table& table : scope.select.from) {
-            std::set<const syntax::Query*> met;
-            if (statement.names.source_of(table).query == nullptr || !has_stream_rows(statement, table, met)) continue;
+            if (statement.names.source_of(table).query == nullptr || !has_stream_rows(statement, table)) continue;
             SubqueryMerger merger(statement, *reader, table);
             const std::string_view why = of_all.empty() ? merger.plan() : of_all;
             if (why.empty()) return MergeStep{merger.sql(), merger.merges()};
@@ -499,13 +509,24 @@ std::optional<MergeStep> next_merge_step(const PushedStatement& statement) {
 
 }  // namespace
 
+bool has_stream_rows(const PushedStatement& statement, const syntax::Table& table) {
+    std::set<const syntax::Query*> met;
+    return leads_to_stream(statement, table, met);
+}
+
+bool works_on_rows(const QueryNames::Scope& scope) {
+    const syntax::Select& select = scope.select;
+    return makes_groups(select) || select.is_distinct || select.where != nullptr || select.from.size() > 1 ||
+           (!scope.query.order_by.empty() && scope.query.selects.size() == 1);
+}
+
 std::optional<std::string> merge_subqueries(const std::string& sql, const PushdownCatalog& catalog) {
     std::optional<std::string> merged;
     MergeStep last{sql};
     for (std::size_t steps = 0; steps <= merge_steps_max; ++steps) {
         const std::string text = std::move(last.sql);
         const auto parsed = syntax::read_query(text, syntax::Grammar::sqlite);
-        if (!parsed || parsed.value().tokens.size() > pushed_tokens_max) break;
+        if (!parsed || is_too_long(parsed.value().tree)) break;
         if (last.merges) merged = text;
         const syntax::Tree& tree = parsed.value().tree;
         if (tree.selects.size() == 1) return merged;

@@ -21,7 +21,7 @@
 // not in the text at all.
 #pragma once
 
-#include "pushdown/pushdown.h"
+#include "pushdown/detail/pushed_statement.h"
 
 #include <optional>
 #include <string>
@@ -30,5 +30,10 @@ namespace weir::sql {
 
 // Returns the merged statement, or nullopt if nothing was merged. The parameters of `sql` must be numbered (?N).
 std::optional<std::string> merge_subqueries(const std::string& sql, const PushdownCatalog& catalog);
+
+// Whether the table's rows are those of a large stream, one by one.
+bool has_stream_rows(const PushedStatement& statement, const syntax::Table& table);
+// Whether the SELECT filters, joins, groups or sorts, so that a scan could take work from it.
+bool works_on_rows(const QueryNames::Scope& scope);
 
 }  // namespace weir::sql

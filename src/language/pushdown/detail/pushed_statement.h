@@ -18,11 +18,18 @@
 namespace weir::sql {
 
 inline constexpr std::string_view pushed_prefix = "weir ";  // of the names that are made up
-inline constexpr std::size_t pushed_tokens_max = 4'000;     // some planning steps take quadratic time
+inline constexpr std::string_view union_prefix = "weir union ";
 
-// Whether the table stands for the rows of another scan (window_scans.h). SQLite cannot read those by itself.
+// Some planning steps take quadratic time, but not for the literals of an IN list.
+bool is_too_long(const syntax::Tree& tree);
+
+// Whether the table stands for the rows of other scans (window_scans.h, union_scans.h). SQLite cannot read those by
+// itself.
 inline bool is_source(const TableShape& table) {
     return table.name.starts_with(pushed_prefix);
+}
+inline bool is_window_source(const TableShape& table) {
+    return is_source(table) && !table.name.starts_with(union_prefix);
 }
 
 struct PushedStatement {
@@ -32,10 +39,11 @@ struct PushedStatement {
     const PushdownCatalog& catalog;
     const QueryNames& names;
     ScanConstants constants = {};
+    ScanSubqueries looked_up = {};
 
     ScannedTable scanned(const ScannedSelect& select, const syntax::Table& table, const TableShape& shape,
                          const JoinedColumns* joined = nullptr) const {
-        return {sql, tree, select, shape, table.alias.value_or(shape.name), table, constants, joined};
+        return {sql, tree, select, shape, table.alias.value_or(shape.name), table, constants, looked_up, joined};
     }
     // Says whether it is a call whose result may depend on more than its arguments in one row.
     bool is_unstable_call(const syntax::Expr& part) const {
@@ -65,6 +73,10 @@ class SubqueryPlanner {
 
     // Takes those that are values in the conditions of scans. Returns what stands for them.
     ScanConstants take_constants();
+    // Takes the groups of grouped_subqueries.h. False: some cannot be, so SQLite would compute them for each row.
+    bool take_groups();
+    // Returns those whose results a scan can look up for its rows.
+    ScanSubqueries find_looked_up() const;
     // Takes those that SQLite would read again for each row of a join.
     void take_joined();
     // Takes the subquery of an IN. Returns the name of its table, which has the column `value`. nullopt: it stays.
@@ -74,10 +86,16 @@ class SubqueryPlanner {
 
     // Says whether a statement of its own, with the WITH of the whole statement, reads the same rows from the table.
     bool can_run_apart(const syntax::Table& table) const;
+    // The same for a query, apart from the columns that it reads from around it.
+    bool can_read_apart(const syntax::Query& query) const;
+    bool may_take() const { return may_take_; }
     std::optional<Affinity> affinity_of(const QueryNames::Column& column, std::size_t depth = 0) const;
+    std::optional<Affinity> affinity_of(const QueryNames::Output& output, std::size_t depth = 0) const;
 
     // Adds its edits to those of the scans, and gives the items that change their old names.
     std::vector<PushedSubquery> finish(std::vector<Edit>& edits);
+    // After that, returns a statement with the rows of a query of find_looked_up().
+    std::string statement_of(const syntax::Query& query, std::vector<Edit>& edits) const;
 
   private:
     struct Hint {
@@ -98,6 +116,8 @@ class SubqueryPlanner {
 
     std::optional<Affinity> affinity_of(const syntax::Query& query, std::size_t place, std::size_t depth = 0) const;
     bool can_take(const syntax::Query& query) const;
+    bool is_of_root(const syntax::CommonTable* common) const;
+    std::optional<ScanSubquery> looked_up(const syntax::Expr& node) const;
     const Taken* take_operand(Taken::Kind kind, const syntax::Query& query);
     bool is_own(ScanNode value, const syntax::Table& table) const;
     std::vector<Hint> hints_of(const syntax::Table& table, const std::vector<ScanNode>& tests) const;

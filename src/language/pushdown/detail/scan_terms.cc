@@ -2,6 +2,7 @@
 
 #include "base/ascii.h"
 #include "binder/tokens.h"
+#include "pushdown/detail/pushed_statement.h"
 #include "pushdown/detail/time_grain.h"
 #include "record/json_look_up.h"
 #include "record/subtypes.h"
@@ -24,7 +25,10 @@ using TermKind = PushedScan::Term::Kind;
 using ScanCondition = PushedScan::Condition;
 using ScanOutput = PushedScan::Output;
 
-constexpr std::size_t compared_list_max = 8;  // SQLite looks a value up in a longer IN list sooner
+constexpr std::size_t compared_list_max = 8;  // a longer IN list becomes a hash table
+constexpr std::string_view native_calls =     // those of store/native_calls.h and query/scan/scaled_terms.h
+    "round date_part lower upper weir_exact weir_exact_abs weir_exact_cast weir_exact_negate weir_exact_real "
+    "weir_exact_round";
 
 // `key`: it is no aggregate that scans compute.
 ScanOutput::Kind pushed_aggregate(const syntax::Expr& call) {
@@ -93,6 +97,21 @@ TermKind operation_of(const syntax::Expr& node) {
            : type == "real"  ? TermKind::to_real
            : type == "text"  ? TermKind::text
                              : TermKind::other;
+}
+
+TermKind json_operation_of(const syntax::Expr& node) {
+    if (node.args.size() == 1)
+        return node.is_call("weir_document")       ? TermKind::json_document
+               : node.is_call("json_array_length") ? TermKind::json_length
+               : node.is_call("json")              ? TermKind::json_text
+                                                   : TermKind::other;
+    if (node.args.size() != 2) return TermKind::other;
+    const syntax::Expr& path = node.args[1]->bare();
+    if (path.kind != NodeKind::string && path.kind != NodeKind::number) return TermKind::other;
+    if (node.is(NodeOp::member)) return TermKind::json_part;
+    const bool gives_value =
+        node.is(NodeOp::member_value) || (node.is_call("json_extract") && path.text.starts_with('$'));
+    return gives_value ? TermKind::json_value : TermKind::other;
 }
 
 ScanNode operand_at(ScanNode node, std::size_t index) {
@@ -190,6 +209,12 @@ void ScanTerms::add_facts(ScanNode node) {
     Facts& facts = facts_[node];
     if (node->kind == NodeKind::column) resolve(node);
     has_other_names_ = has_other_names_ || node->kind == NodeKind::clock;
+    if (const auto subquery = table_.looked_up.find(node); subquery != table_.looked_up.end()) {
+        for (const ScanNode key : subquery->second.keys)
+            learn(key);
+        facts.is_member = facts.has_input = true;
+        return;
+    }
     if ((node->query != nullptr && !table_.constants.contains(node)) || node->over != nullptr ||
         node->kind == NodeKind::clock) {
         facts.is_own = false;
@@ -197,6 +222,7 @@ void ScanTerms::add_facts(ScanNode node) {
         facts.is_aggregate = pushed_aggregate(*node) != ScanOutput::Kind::key;
         facts.is_own = !facts.is_aggregate && catalog_.is_deterministic_scalar(node->text);
         has_unknown_calls_ = has_unknown_calls_ || !(facts.is_own || facts.is_aggregate);
+        facts.is_own = facts.is_own && node->text != "weir_one_spelling";  // its connection remembers the spelling
     }
     facts.has_collation = node->kind == NodeKind::collate;
     for (const ScanNode child : operands_of(node)) {
@@ -241,8 +267,8 @@ void ScanTerms::resolve(ScanNode node) {
     } else if (is_column) {
         facts.column = static_cast<std::size_t>(column - columns.begin());
         facts.has_input = true;
-        if ((column->second == "JSON" && column->first != "_headers") || column->first == "_value")
-            facts.root = facts.column;
+        const bool is_json = (column->second == "JSON" && column->first != "_headers") || column->first == "_value";
+        if (is_json && !scan_.reads_table) facts.root = facts.column;
     } else if (!is_bare || !(last.is_word("true") || last.is_word("false"))) {
         facts.is_own = false;
         has_other_names_ = true;
@@ -305,7 +331,9 @@ std::size_t ScanTerms::input_of(ScanNode node) {
     if (!facts.is_member) return facts.column;
     PushedScan::Member member{"", facts.root, facts.path, facts.is_truth, facts.is_json, facts.lookup};
     member.is_series = facts.is_series;
-    if (facts.joined != nullptr) {
+    if (node->query != nullptr) {
+        member.lookup = lookup_of(table_.looked_up.at(node));
+    } else if (facts.joined != nullptr) {
         member.column = facts.joined->place;
         member.sql = quoted_name(facts.joined->name);
     } else if (facts.lookup != none) {
@@ -313,6 +341,17 @@ std::size_t ScanTerms::input_of(ScanNode node) {
         member.sql = apply_edits(table_.sql, table_.tree.begin(node->span), table_.tree.end(node->span), edits).sql;
     }
     return member_input(std::move(member));
+}
+
+std::size_t ScanTerms::lookup_of(const ScanSubquery& subquery) {
+    const auto known = std::ranges::find(scan_.lookups, subquery.name, &PushedScan::Lookup::name);
+    if (known != scan_.lookups.end()) return static_cast<std::size_t>(known - scan_.lookups.begin());
+    PushedScan::Lookup added{.name = subquery.name, .kind = subquery.kind};
+    for (const ScanNode key : subquery.keys)
+        added.keys.push_back(term(key));
+    scan_.lookups.push_back(std::move(added));
+    scan_.lookups_pay_from += subquery.pays_from;
+    return scan_.lookups.size() - 1;
 }
 
 std::size_t ScanTerms::member_input(PushedScan::Member wanted) {
@@ -435,18 +474,46 @@ std::size_t ScanTerms::term(ScanNode node) {
 }
 
 // A JSON column holds text, but makes SQLite convert what looks like a number.
+bool ScanTerms::converts_text(ScanNode side) const {
+    const std::size_t column = facts_.at(side).column;
+    const JoinedColumn* joined = facts_.at(side).joined;
+    if (joined != nullptr ? joined->affinity.kind != Affinity::Kind::stored : column == none) return false;
+    const std::string& name = joined != nullptr ? joined->affinity.type : table_.shape.columns[column].second;
+    const std::optional<types::Type> type = types::type_named(name.substr(0, name.find_first_of("(?")));
+    return !type || types::stored_as(*type) == record::ColumnType::json;
+}
+
+// none: the function has no form for vectors, or more than one argument varies.
+std::size_t ScanTerms::call_term(ScanNode node) {
+    constexpr std::string_view quietly = "_quietly";
+    const std::string name = node->text.substr(0, node->text.rfind(quietly));
+    std::vector<ScanNode> sides = operands_of(node);
+    if (name == "date_part") std::ranges::reverse(sides);
+    if (!types::has_word(native_calls, name) ||
+        !std::all_of(sides.begin() + 1, sides.end(), [this](ScanNode side) { return is_constant(side); }))
+        return none;
+    std::vector<std::size_t> operands(sides.size());
+    std::ranges::transform(sides, operands.begin(), [this](ScanNode side) { return term(side); });
+    const std::size_t added = add_term(node, text(node), TermKind::call, std::move(operands));
+    scan_.terms[added].function = name;
+    return added;
+}
+
+// `sql` says that the value is in the list.
+std::size_t ScanTerms::list_term(ScanNode node, const std::string& sql) {
+    const std::vector<ScanNode> sides = operands_of(node);
+    std::string list;
+    for (const ScanNode value : std::span(sides).subspan(1))
+        append_all(list, list.empty() ? "VALUES " : ", ", text(value));
+    const std::size_t added = add_term(node, sql, TermKind::in_list, {term(sides[0])});
+    scan_.terms[added].list = std::move(list);
+    return added;
+}
+
 std::size_t ScanTerms::comparison_term(ScanNode left, NodeOp op, ScanNode right) {
-    const auto converts = [this](ScanNode side) {
-        const std::size_t column = facts_.at(side).column;
-        const JoinedColumn* joined = facts_.at(side).joined;
-        if (joined != nullptr ? joined->affinity.kind != Affinity::Kind::stored : column == none) return false;
-        const std::string& name = joined != nullptr ? joined->affinity.type : table_.shape.columns[column].second;
-        const std::optional<types::Type> type = types::type_named(name.substr(0, name.find_first_of("(?")));
-        return !type || types::stored_as(*type) == record::ColumnType::json;
-    };
     const unsigned orders = orders_of(op);
     constexpr auto signs = std::to_array<const char*>({"", " < ", " = ", " <= ", " > ", " <> ", " >= "});
-    return combined_term({converts(left) || converts(right) ? TermKind::other : TermKind::compare,
+    return combined_term({converts_text(left) || converts_text(right) ? TermKind::other : TermKind::compare,
                           concat("(", text(left), signs.at(orders), text(right), ")"),
                           {},
                           1,
@@ -459,6 +526,7 @@ std::size_t ScanTerms::computed_term(ScanNode node) {
     const std::vector<ScanNode> sides = operands_of(node);
     const bool is_same_number = node->is_call("epoch_ms") && sides.size() == 1 && is_time_column(sides[0]);
     TermKind kind = is_same_number ? TermKind::number : operation_of(*node);
+    if (kind == TermKind::other) kind = json_operation_of(*node);
     std::vector<std::size_t> operands;
     if (kind != TermKind::other) {
         for (const ScanNode side : sides)
@@ -480,20 +548,22 @@ std::size_t ScanTerms::computed_term(ScanNode node) {
         kind = TermKind::all_of;
         operands = {comparison_term(sides[0], NodeOp::greater_equal, sides[1]),
                     comparison_term(sides[0], NodeOp::less_equal, sides[2])};
-    } else if (node->kind == NodeKind::in_list && sides.size() > 1 && sides.size() <= compared_list_max + 1) {
+    } else if (node->kind == NodeKind::in_list && sides.size() > 1) {
         // In a list, a column or a CAST would not convert the other side.
         if (!std::all_of(sides.begin() + 1, sides.end(),
                          [this](ScanNode side) { return is_constant(side) && side->kind != NodeKind::cast; }))
             return none;
-        kind = TermKind::any_of;
-        for (std::size_t i = 1; i < sides.size(); ++i)
+        kind = sides.size() > compared_list_max + 1 ? TermKind::in_list : TermKind::any_of;
+        if (kind == TermKind::in_list && converts_text(sides[0])) return none;
+        for (std::size_t i = 1; i < sides.size() && kind == TermKind::any_of; ++i)
             operands.push_back(comparison_term(sides[0], NodeOp::equal, sides[i]));
     } else {
-        return none;
+        return node->kind == NodeKind::call ? call_term(node) : none;
     }
-    if (!node->is_negated) return add_term(node, text(node), kind, std::move(operands));
-    const std::size_t positive = add_term(node, "(NOT " + text(node) + ")", kind, std::move(operands));
-    return add_term(node, text(node), TermKind::logical_not, {positive});
+    const std::string sql = node->is_negated ? "(NOT " + text(node) + ")" : text(node);
+    const std::size_t positive =
+        kind == TermKind::in_list ? list_term(node, sql) : add_term(node, sql, kind, std::move(operands));
+    return node->is_negated ? add_term(node, text(node), TermKind::logical_not, {positive}) : positive;
 }
 
 std::size_t ScanTerms::column_term(std::size_t column) {
@@ -600,6 +670,11 @@ bool ScanTerms::add_comparison(ScanNode node, ScanNode operand, unsigned orders,
 }
 
 void ScanTerms::add_condition(ScanNode node) {
+    const auto is_looked_up = [this](ScanNode input) {
+        return facts_.at(input).lookup != none || input->query != nullptr;
+    };
+    if (scan_.reads_table && !is_source(table_.shape) && std::ranges::none_of(inputs_in(node), is_looked_up))
+        return append_all(scan_.where, scan_.where.empty() ? "" : " AND ", text(node));
     const std::vector<ScanNode> sides = operands_of(node);
     const bool is_plain = !facts_.at(node).has_collation;
     if (const unsigned orders = orders_of(node->op); is_plain && orders != 0) {

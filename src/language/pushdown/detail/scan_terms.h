@@ -29,6 +29,16 @@ inline unsigned mirrored(unsigned orders) {
 
 using ScanConstants = std::map<ScanNode, std::string>;  // subqueries that have one value, and the SQL that reads it
 
+// A subquery whose result a scan looks up for each of its rows.
+struct ScanSubquery {
+    PushedScan::Lookup::Kind kind = PushedScan::Lookup::Kind::value;
+    const syntax::Query* rows = nullptr;  // its keys, and then the value if it has one
+    std::vector<ScanNode> keys = {};      // of the scan's row
+    std::int64_t pays_from = 0;           // see PushedScan::lookups_pay_from
+    std::string name = {};                // of its lookup
+};
+using ScanSubqueries = std::map<ScanNode, ScanSubquery>;
+
 // A SELECT with the clauses of its query. One side of a UNION or the like has no ORDER BY or LIMIT of its own.
 struct ScannedSelect {
     // nullopt: it has no FROM, or has joins in parentheses or MATCH.
@@ -74,6 +84,7 @@ struct ScannedTable {
     std::string alias;
     const syntax::Table& written;
     const ScanConstants& constants;
+    const ScanSubqueries& looked_up;
     const JoinedColumns* joined = nullptr;
 };
 
@@ -85,7 +96,7 @@ class ScanTerms {
         std::size_t item = none;    // it names this item of the SELECT
         std::size_t root = none;    // it reads `path` out of this JSON column
         std::vector<std::string> path;
-        bool is_member = false;  // with ->>, or as the next three say
+        bool is_member = false;  // with ->>, as the next three say, or of a lookup
         bool is_truth = false;   // see PushedScan::Member
         bool is_json = false, is_series = false;
         bool is_own = true;  // it follows from a row of the table alone
@@ -132,6 +143,10 @@ class ScanTerms {
     void find_truth(ScanNode type);
     std::size_t input_of(ScanNode node);
     std::size_t member_input(PushedScan::Member wanted);
+    std::size_t lookup_of(const ScanSubquery& subquery);
+    std::size_t call_term(ScanNode node);
+    std::size_t list_term(ScanNode node, const std::string& sql);
+    bool converts_text(ScanNode side) const;
     std::vector<ScanNode> inputs_in(ScanNode node) const;
     std::size_t add_term(ScanNode node, const std::string& sql, PushedScan::Term::Kind kind,
                          std::vector<std::size_t> operands = {});

@@ -7,6 +7,8 @@
 #include "base/text.h"
 #include "binder/draws.h"
 #include "binder/tokens.h"
+#include "pushdown/detail/comparands.h"
+#include "pushdown/detail/grouped_subqueries.h"
 #include "pushdown/detail/pushed_statement.h"
 #include "pushdown/detail/value_risks.h"
 #include "types/words.h"
@@ -53,7 +55,7 @@ SubqueryPlanner::SubqueryPlanner(const PushedStatement& statement) : statement_(
     });
 }
 
-// These two recurse through subqueries. nullopt: it is not known.
+// These three recurse through subqueries. nullopt: it is not known.
 std::optional<Affinity> SubqueryPlanner::affinity_of(const syntax::Query& query, std::size_t place,
                                                      std::size_t depth) const {
     // The SELECTs of a UNION multiply the work, so they count as depth.
@@ -62,20 +64,21 @@ std::optional<Affinity> SubqueryPlanner::affinity_of(const syntax::Query& query,
     std::optional<Affinity> common;
     for (const syntax::Select* select : query.selects) {
         const std::optional<QueryNames::Output> output = names_.output_of(*select, place);
-        if (!output) return std::nullopt;
-        std::optional<Affinity> own = Affinity();
-        if (output->column != nullptr)
-            own = affinity_of(*output->column, depth);
-        else if (output->value->kind == syntax::Kind::subquery)
-            own = affinity_of(*output->value->query, 0, depth);
-        else if (output->value->kind == syntax::Kind::cast && !output->value->type->span.empty())
-            own = Affinity{Affinity::Kind::cast, std::string(statement_.tree.text(output->value->type->span))};
-        else if (output->value->kind == syntax::Kind::cast || output->value->kind == syntax::Kind::column)
-            own.reset();
+        const std::optional<Affinity> own = output ? affinity_of(*output, depth) : std::nullopt;
         if (!own || (common && common != own)) return std::nullopt;
         common = own;
     }
     return common;
+}
+
+std::optional<Affinity> SubqueryPlanner::affinity_of(const QueryNames::Output& output, std::size_t depth) const {
+    if (output.column != nullptr) return affinity_of(*output.column, depth);
+    const syntax::Expr& value = *output.value;
+    if (value.kind == syntax::Kind::subquery) return affinity_of(*value.query, 0, depth);
+    if (value.kind == syntax::Kind::cast && !value.type->span.empty())
+        return Affinity{Affinity::Kind::cast, std::string(statement_.tree.text(value.type->span))};
+    if (value.kind == syntax::Kind::cast || value.kind == syntax::Kind::column) return std::nullopt;
+    return Affinity();
 }
 
 std::optional<Affinity> SubqueryPlanner::affinity_of(const QueryNames::Column& column, std::size_t depth) const {
@@ -121,6 +124,84 @@ ScanConstants SubqueryPlanner::take_constants() {
         });
     }
     return constants;
+}
+
+bool SubqueryPlanner::take_groups() {
+    for (const QueryNames::Scope& scope : names_.scopes()) {
+        if (!reads_groups(scope.query)) continue;
+        const syntax::Table& groups = scope.select.from[0];
+        if (!can_run_apart(groups)) return false;
+        taken_.push_back(
+            {Taken::Kind::joined, groups.query, concat(pushed_prefix, "subquery ", taken_.size()), "", &groups});
+    }
+    return true;
+}
+
+// nullopt: SQLite would convert a key, or the subquery needs the statement around it.
+std::optional<ScanSubquery> SubqueryPlanner::looked_up(const syntax::Expr& node) const {
+    using Kind = PushedScan::Lookup::Kind;
+    const syntax::Select& select = *node.query->selects[0];
+    if (reads_groups(*node.query)) {
+        ScanSubquery out{node.kind == syntax::Kind::exists ? Kind::exists : Kind::value, select.from[0].query};
+        const syntax::Select& groups = *out.rows->selects[0];
+        for (const ScanNode test : conjuncts(select.where)) {
+            const ScanNode own = scan_node(groups.items[out.keys.size()].value);
+            out.pays_from = std::max(out.pays_from, groups_pay_from(statement_, node, own));
+            out.keys.push_back(scan_node(test->args[1]));
+        }
+        return out;
+    }
+    if (node.kind != syntax::Kind::in_query || select.items.empty() || select.items[0].span.empty() ||
+        node.query->selects.size() > 1 || !names_.is_closed(*node.query) || !can_read_apart(*node.query))
+        return std::nullopt;
+    const ScanNode key = scan_node(node.args[0]);
+    const std::optional<QueryNames::Output> item = names_.output_of(select, 0);
+    const auto sought = Comparand::of(*this, names_, {key, names_.column_of(*key)});
+    const auto listed = item ? Comparand::of(*this, names_, *item) : std::nullopt;
+    if (!sought || !listed || sought->conversion_beside(*listed) != "" || listed->conversion_beside(*sought) != "")
+        return std::nullopt;
+    // SQLite gives the affinity of a REAL column to the subquery's integers, which may lose digits.
+    if ((sought->holds == Comparand::Holds::reals) != (listed->holds == Comparand::Holds::reals)) return std::nullopt;
+    return ScanSubquery{node.is_negated ? Kind::not_in : Kind::in, node.query, {key}};
+}
+
+// Beside GROUP BY, an item is only looked at within its aggregates, because a lookup would be one more key.
+ScanSubqueries SubqueryPlanner::find_looked_up() const {
+    ScanSubqueries all;
+    for (const QueryNames::Scope& scope : names_.scopes()) {
+        if (!statement_.catalog.allows_lookups || !may_take_ || scope.select.from.size() != 1) continue;
+        const syntax::Table& table = scope.select.from[0];
+        const std::optional<TableShape>& shape = names_.source_of(table).shape;
+        const auto stored = shape ? statement_.catalog.stream_or_table(shape->name) : std::nullopt;
+        if (!shape || !stored || stored->is_small || is_window_source(*shape)) continue;
+        const auto take = [&](const syntax::Expr& part) {
+            std::optional<ScanSubquery> found = part.query != nullptr ? looked_up(part) : std::nullopt;
+            if (!found || !std::ranges::all_of(found->keys, [&](ScanNode key) { return is_own(key, table); }))
+                return true;
+            found->name = concat("subquery ", all.size() + 1);
+            all.emplace(&part, std::move(*found));
+            return false;
+        };
+        const auto take_in_item = [&](const syntax::Expr& part) {
+            if (!scope.select.group_by.empty() && !statement_.is_unstable_call(part)) return true;
+            walk(part, take);
+            return false;
+        };
+        if (scope.select.where != nullptr) walk(*scope.select.where, take);
+        for (const syntax::Item& item : scope.select.items)
+            if (item.value != nullptr) walk(*item.value, take_in_item);
+    }
+    return all;
+}
+
+std::string SubqueryPlanner::statement_of(const syntax::Query& query, std::vector<Edit>& edits) const {
+    const auto taken = std::ranges::find(taken_, &query, &Taken::query);
+    if (taken != taken_.end() && taken->kind == Taken::Kind::set)
+        return concat("SELECT value FROM ", quoted_name(taken->name));
+    const std::string with = names_.commons_around(query).empty()
+                                 ? ""
+                                 : text_of({statement_.root.span.first, statement_.root.selects[0]->span.first}, edits);
+    return concat(with, " SELECT * FROM (", text_of(query.span, edits), ")");
 }
 
 std::optional<std::string> SubqueryPlanner::take_set(const syntax::Query& query) {
@@ -288,17 +369,22 @@ bool SubqueryPlanner::can_share(const ScannedSelect& select, const QueryNames::C
     return true;
 }
 
+bool SubqueryPlanner::is_of_root(const syntax::CommonTable* common) const {
+    return !names_.is_recursive(*common) &&
+           find_named(statement_.root.with, common->name, &syntax::CommonTable::name) == common;
+}
+
+bool SubqueryPlanner::can_read_apart(const syntax::Query& query) const {
+    return may_take_ && std::ranges::all_of(names_.commons_around(query),
+                                            [this](const syntax::CommonTable* common) { return is_of_root(common); });
+}
+
 bool SubqueryPlanner::can_run_apart(const syntax::Table& table) const {
     const QueryNames::Source& source = names_.source_of(table);
     if (std::ranges::count(taken_, &table, &Taken::table) > 0) return false;
     if (source.query == nullptr) return may_take_ && source.shape;
     if (!can_take(*source.query)) return false;
-    const auto is_of_root = [this](const syntax::CommonTable* common) {
-        return !names_.is_recursive(*common) &&
-               find_named(statement_.root.with, common->name, &syntax::CommonTable::name) == common;
-    };
-    return source.common != nullptr ? is_of_root(source.common)
-                                    : std::ranges::all_of(names_.commons_around(*source.query), is_of_root);
+    return source.common != nullptr ? is_of_root(source.common) : can_read_apart(*source.query);
 }
 
 // Adds the columns of the table that are not stored ones to `computed`, unless it returns false.

@@ -16,7 +16,7 @@ constexpr std::string_view choosing_functions = "coalesce ifnull greatest least 
 constexpr std::string_view tolerant_functions =
     "iif count typeof length lower upper trim ltrim rtrim substr substring instr replace concat concat_ws starts_with "
     "ends_with first last arg_min arg_max mode url_host url_path url_parameter json_valid weir_left weir_right "
-    "weir_json_key weir_json_like weir_json_number weir_json_order weir_json_value";
+    "weir_json_key weir_json_like weir_json_number weir_json_order weir_json_value weir_group_key weir_one_spelling";
 // These casts make NULL of a bad value, and at most warn of it.
 constexpr std::string_view lenient_casts =
     "weir_boolean weir_boolean_quietly weir_date weir_date_quietly weir_decimal weir_exact weir_exact_quietly "

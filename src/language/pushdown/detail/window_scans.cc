@@ -105,19 +105,18 @@ class SourcePlanner {
           scan_(out.scan),
           terms_(statement.scanned(select, table_, read), statement.catalog, out.scan) {}
 
-    // Returns the statement that reads the new source. `finders`: columns by which the stream finds events without a
-    // scan.
+    // Returns the statement that reads the new source. `finders` are those of finders_of().
     std::optional<std::string> plan(const std::vector<std::string>& finders) {
         if (terms_.has_other_names() || terms_.has_unknown_calls() || aggregates(scope_)) return std::nullopt;
         for (const ScanNode node : select_.nodes)
             if (node->query != nullptr && !statement_.names.is_closed(*node->query)) return std::nullopt;
         for (const ScanNode test : conjuncts(select_.select.where)) {
-            if (!terms_[test].is_own || finds_events(test, finders)) return std::nullopt;
+            if (!terms_[test].is_own || finds_events(terms_, test, read_, finders)) return std::nullopt;
             terms_.add_condition(test);
         }
         if (!(std::ranges::any_of(select_.nodes, &syntax::Expr::over) ? take_windows() : take_subquery()))
             return std::nullopt;
-        if (!is_source(read_)) scan_.top = first_rows_of(statement_.tree, select_, read_, terms_);
+        if (!is_window_source(read_)) scan_.top = first_rows_of(statement_.tree, select_, read_, terms_);
         scan_.shown_outputs = shape_.columns.size() - shape_.hidden;
         keep_names(statement_.tree, edits_);
         return apply_edits(statement_.sql, 0, statement_.sql.size(), edits_).sql;
@@ -167,14 +166,6 @@ class SourcePlanner {
         return !scope.select.group_by.empty() || scope.select.having != nullptr ||
                std::ranges::any_of(parts_of(scope.select),
                                    [&](ScanNode part) { return contains(*part, is_aggregate); });
-    }
-    bool finds_events(ScanNode test, const std::vector<std::string>& finders) const {
-        return std::ranges::any_of(operands_of(test), [&](ScanNode side) {
-            if (terms_[side].column == none) return false;
-            const std::string& name = read_.columns[terms_[side].column].first;
-            return find_named(finders, name) &&
-                   (name == "_offset" || test->is(syntax::Op::equal) || test->kind == syntax::Kind::in_list);
-        });
     }
     bool is_read_to_the_end() const {
         for (const QueryNames::Scope* scope = &scope_; scope != nullptr; scope = scope->reader) {
@@ -413,11 +404,9 @@ struct SourceChain {
             const std::optional<TableShape>& read = names.source_of(scope.select.from[0]).shape;
             if (!read || (has_begun && read->name != plan.sources.back().shape.name)) continue;
             if (!has_begun) {
-                const std::optional<PushdownCatalog::Stream> stream = stored.stream(read->name);
+                const std::optional<PushdownCatalog::Stream> stream = stored.stream_or_table(read->name);
                 if (!stream || stream->is_small || skipped-- > 0) continue;
-                // A key of several columns ends in the most selective one, as a rule.
-                if (!stream->key.empty())
-                    finders.push_back(read->columns[static_cast<std::size_t>(stream->key.back())].first);
+                finders = finders_of(*read, *stream);
             }
             return add_source(statement, *select, *read, name);
         }
@@ -430,6 +419,7 @@ struct SourceChain {
         added.shape.name = added.scan.name = name;
         added.scan.stream = read.name;
         added.scan.columns = read.columns.size();
+        added.scan.reads_table = statement.catalog.stream_or_table(read.name)->is_table;
         SourcePlanner planner(statement, select, read, added);
         const std::optional<std::string> sql = planner.plan(has_window ? std::vector<std::string>() : finders);
         plan.sql = sql ? *sql : planner.kept_apart(has_begun && !plan.sources.back().scan.windows.empty());
@@ -445,7 +435,7 @@ struct SourceChain {
 
     WindowScans plan;
     bool has_begun = false, has_window = false;
-    std::vector<std::string> finders = {"_offset"};
+    std::vector<std::string> finders = {};
 };
 
 // Adds an output with that member of another output. Recurses once for each source.
@@ -465,6 +455,25 @@ void pass_member_on(PushedScan& scan, PushedScan::Member member) {
 
 }  // namespace
 
+std::vector<std::string> finders_of(const TableShape& read, const PushdownCatalog::Stream& stream) {
+    std::vector<std::string> finders = {"_offset"};
+    // A stream's key of several columns ends in the most selective one, as a rule.
+    for (const int column : stream.key)
+        if (stream.is_table || column == stream.key.back())
+            finders.push_back(read.columns[static_cast<std::size_t>(column)].first);
+    return finders;
+}
+
+bool finds_events(const ScanTerms& terms, ScanNode test, const TableShape& read,
+                  const std::vector<std::string>& finders) {
+    return std::ranges::any_of(operands_of(test), [&](ScanNode side) {
+        if (terms[side].column == PushedScan::none) return false;
+        const std::string& name = read.columns[terms[side].column].first;
+        return find_named(finders, name) &&
+               (name == "_offset" || test->is(syntax::Op::equal) || test->kind == syntax::Kind::in_list);
+    });
+}
+
 const WindowScans::Source* WindowScans::source_named(std::string_view name) const {
     const auto found = std::ranges::find_if(sources, [name](const Source& each) { return each.shape.name == name; });
     return found == sources.end() ? nullptr : &*found;
@@ -478,7 +487,7 @@ PushdownCatalog WindowScans::catalog(const PushdownCatalog& stored) const {
     };
     out.stream = [this, &stored](const std::string& name) {
         const Source* source = source_named(name);
-        std::optional<PushdownCatalog::Stream> stream = stored.stream(source != nullptr ? source->scan.stream : name);
+        auto stream = source != nullptr ? stored.stream_or_table(source->scan.stream) : stored.stream(name);
         if (source != nullptr && stream) stream->key.clear();
         return stream;
     };
@@ -535,9 +544,17 @@ void move_keys_to_streams(Pushdown& plan) {
     }
 }
 
+void pass_members_on(const PushedScan& scan, PushedScan& source) {
+    for (const PushedScan::Member& member : scan.members) {
+        if (member.lookup == PushedScan::none)
+            pass_member_on(source, member);
+        else
+            source.outputs.push_back({.name = member.name});  // keeps the numbers of the inputs
+    }
+}
+
 void attach_source(PushedScan& scan, PushedScan source) {
-    for (const PushedScan::Member& member : scan.members)
-        pass_member_on(source, member);
+    pass_members_on(scan, source);
     scan.stream = source.stream;
     scan.source.push_back(std::move(source));
 }

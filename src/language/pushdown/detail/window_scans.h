@@ -9,8 +9,11 @@
 // so its scan filters and groups. A source has its rows in the order in which SQLite would give them.
 #pragma once
 
+#include "pushdown/detail/scan_terms.h"
 #include "pushdown/pushdown.h"
+#include "syntax/tree.h"
 
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -32,9 +35,21 @@ struct WindowScans {
 // The parameters of `sql` are numbered.
 WindowScans plan_window_scans(const std::string& sql, const PushdownCatalog& catalog);
 
+// array_scans.cc. Makes a source of each stream or table that json_each follows in a FROM. `sql` is as above.
+WindowScans plan_array_scans(const std::string& sql, const PushdownCatalog& catalog);
+// Splits each path at its first index, because column files have the array before it. nullopt: there is none.
+std::optional<std::string> split_array_paths(const std::string& sql, const syntax::Tree& tree);
+
+// Returns the columns by which a stream finds events without a scan, and says whether a condition looks them up.
+std::vector<std::string> finders_of(const TableShape& read, const PushdownCatalog::Stream& stream);
+bool finds_events(const ScanTerms& terms, ScanNode test, const TableShape& read,
+                  const std::vector<std::string>& finders);
+
 // Makes a planned scan read `source`. Its JSON members are then taken from the stream, which has them as columns.
 void attach_source(PushedScan& scan, PushedScan source);
-// After that, lets the keys of joins act before the windows. Keys that would change a window are not passed.
+// The part of that which a branch also needs: it gets an output for each member of `scan`.
+void pass_members_on(const PushedScan& scan, PushedScan& source);
+// After attach_source(), lets the keys of joins act before the windows. Keys that would change a window are not passed.
 void move_keys_to_streams(Pushdown& plan);
 
 }  // namespace weir::sql

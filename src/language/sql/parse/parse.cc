@@ -107,11 +107,11 @@ Result<Statement> parse_create(Cursor& cursor) {
             "EVERY 5m keeps the position, and so does ALTER SOURCE. For other changes, drop it first");
     if (const auto missing = missing_syntax(cursor.tokens(), cursor.at(), syntax::Dialect::weir))
         return cursor.unsupported(missing->message);
-    if (cursor.sees_any({"INDEX", "TRIGGER", "TOPIC", "USER", "SCHEMA", "TEMP", "VIRTUAL", "UNIQUE"}))
+    if (cursor.sees_any({"TRIGGER", "TOPIC", "USER", "SCHEMA", "TEMP", "VIRTUAL"}))
         return cursor.unsupported(
             "CREATE " + upper_ascii(where.text) +
-            " is not supported: only streams, tables, views, sinks, sources, alerts, saved queries and dashboards can "
-            "be created");
+            " is not supported: only streams, tables, views, indexes, sinks, sources, alerts, saved queries and "
+            "dashboards can be created");
     return cursor.unexpected({"STREAM", "TABLE", "MATERIALIZED", "SINK", "SOURCE", "ALERT"});
 }
 
@@ -296,6 +296,7 @@ bool calls_function(std::string_view text) {
 
 // `is_saved`: the text is stored as it was sent, so nodes of version 0.4 must be able to split it into tokens.
 Result<Statement> parse_text(std::string_view text, bool is_saved) {
+    if (begins_index(text)) return parse_index(text);
     std::vector<Token> tokens = TRY(tokenize(text));
     if (const auto path = std::ranges::find_if(tokens, is_path_operator); is_saved && path != tokens.end())
         return error_at(path->position, concat(path->text, " cannot be saved: write a path as in doc ->> '$.a.b'"));
@@ -358,7 +359,7 @@ std::string without_literals(std::string_view text) {
 }
 
 bool is_read(const Statement& statement) {
-    static_assert(std::variant_size_v<Statement> == 20, "decide whether the new statement only reads");
+    static_assert(std::variant_size_v<Statement> == 22, "decide whether the new statement only reads");
     return std::holds_alternative<Select>(statement) || std::holds_alternative<Show>(statement) ||
            std::holds_alternative<ExplainEvents>(statement);
 }

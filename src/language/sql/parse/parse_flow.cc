@@ -297,7 +297,8 @@ class FlowParser {
 
     Status item(FlowQuery& into) {
         const Token& where = cursor_.peek();
-        if (into.items.size() == limits::columns_max) return cursor_.error(where, "a stream has at most 200 columns");
+        if (into.items.size() == limits::columns_max)
+            return cursor_.error(where, "SELECT can have at most 199 columns");
         FlowItem& added = into.items.emplace_back();
         added.position = static_cast<std::int64_t>(where.position);
         if (where.is_name() && cursor_.peek(1).is(".") && cursor_.peek(2).is("*")) {

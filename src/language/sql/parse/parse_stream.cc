@@ -238,7 +238,8 @@ class StreamParser {
         const Token& where = cursor_.peek();
         AlterStream::NewColumn made = TRY(column());
         if (schema().columns.size() == limits::columns_max)
-            return cursor_.error(where, concat("a stream has at most ", limits::columns_max, " columns"));
+            return cursor_.error(
+                where, stream_.is_table ? "a table has at most 199 columns" : "a stream has at most 200 columns");
         if (made.column.number == 0) made.column.number = schema().last_number + 1;
         if (made.column.number <= schema().last_number)
             return cursor_.error(where, "the numbers of columns must rise; the server writes NUMBER, so leave it out");

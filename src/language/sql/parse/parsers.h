@@ -153,6 +153,10 @@ Result<std::optional<CreateView>> parse_refreshed_view(Cursor& cursor, bool or_r
 // parse_view.cc. Gives a row view its columns and its key, from what the definition stores of them.
 void read_printed_columns(CreateView& view);
 
+// parse_index.cc. These take the whole text of a statement.
+bool begins_index(std::string_view text);
+Result<Statement> parse_index(std::string_view text);
+
 // parse_saved.cc
 bool begins_saved(const Cursor& cursor);
 Result<ChangeSaved> parse_saved(Cursor& cursor);

@@ -191,6 +191,7 @@ std::optional<DeleteRows> recorded_deletion(std::string_view text) {
     if (at + 1 < words.size() && text.find('.', words[at].end()) < words[at + 1].position) ++at;  // public.
     DeleteRows deletion;
     deletion.name = token_value(words[at]);
+    deletion.keeps_history = has_adjacent_words(words, "KEEP", "HISTORY");
     deletion.forgets_ids = has_adjacent_words(words, "FORGET", "IDS") ||
                            std::ranges::any_of(words, [](const Token& word) { return word.is_word("REBUILD"); });
     return deletion;

@@ -11,6 +11,10 @@
 namespace weir::sql {
 namespace {
 
+// A join key may compare so many times the pairs that it may have. That takes apply some seconds.
+constexpr std::size_t comparisons_per_pair = 10;
+constexpr int since_few_comparisons = since::oversized_elements_left_out;
+
 // A join key has the type of the side that is higher here. Several texts equal one number, as '7' and '07' do, so the
 // text must be converted and not the number.
 int strictness_of(const std::string& type) {
@@ -114,7 +118,10 @@ Result<bool> RowViewPlanner::add_join_key(JoinSides& sides, const Placed& left, 
             since::joins_compare_as_queries, " at its end"));
     terms[1 - key] = TRY(bind(sides.rows[1 - key], look_up.value));
     terms[key] = by_value(terms[key]);
-    // Such keys are stored as text. Without a prefix, '3' would take the place of 3, which it does not equal.
+    for (TypedTerm& term : terms)
+        if (are_untyped && expressions_.semantics() >= since::members_group_by_value)
+            term = called("weir_group_key", term);
+    // Such keys are stored as text. Without a prefix, a text could take the place of a number that it does not equal.
     for (TypedTerm& term : terms)
         if (is_as_in_queries && are_untyped)
             term = raw_term(
@@ -185,6 +192,7 @@ Status RowViewPlanner::add_join(RowRelation& rows, RowRelation right, JoinType t
     sides.step.inputs = {right.step};
     sides.step.right_schema = right.schema();
     sides.step.join = join;
+    if (expressions_.semantics() >= since_few_comparisons) sides.step.count = comparisons_per_pair * join.key_pairs_max;
     add_step(std::move(sides.step), rows);
     const std::size_t first = rows.columns.size();
     append_side(rows, right, join);

@@ -7,7 +7,6 @@
 
 #include <algorithm>
 #include <iterator>
-#include <numeric>
 #include <utility>
 
 namespace weir::sql {
@@ -45,8 +44,9 @@ Result<RowViewPlanner::Mapping> RowViewPlanner::plan_items(RowScope& scope, cons
 }
 
 void RowViewPlanner::add_distinct(RowRelation& rows) {
-    RowStep group{.kind = RowStep::Kind::group, .keys = std::vector<std::size_t>(rows.columns.size())};
-    std::iota(group.keys.begin(), group.keys.end(), 0);
+    RowStep group{.kind = RowStep::Kind::group};
+    for (std::size_t c = 0; c < rows.columns.size(); ++c)
+        add_key(group, c, rows.columns[c].type);
     add_step(std::move(group), rows);
     rows.key.clear();
     for (RowColumn& column : rows.columns) {

@@ -2,8 +2,8 @@
 
 #include "base/check.h"
 #include "definitions/customer_access.h"
+#include "definitions/table_key.h"
 #include "os/hmac.h"
-#include "planner/table_key.h"
 #include "stream/row_key.h"
 
 #include <algorithm>

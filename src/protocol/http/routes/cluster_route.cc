@@ -232,11 +232,13 @@ Result<Answer> handle_backup(const RouteContext& context, const Call& call, cons
     const statement::Freshness freshness =
         opens ? statement::catch_up_with_leader(context.statements) : statement::Freshness();
     if (freshness.is_behind) return Answer{202, "application/octet-stream"};
-    if (freshness.stale_ms) request.value().kind = shard::CopyRequest::Kind::open_with_log;
+    if (opens)
+        request.value().kind =
+            freshness.stale_ms ? shard::CopyRequest::Kind::open_with_log : shard::CopyRequest::Kind::open_backup;
     const auto answered = std::make_shared<std::promise<Result<std::string>>>();
     auto future = answered->get_future();
     context.parts.catalog.home().ask_for_copy(
-        freshness.stale_ms ? request.value().encode() : std::string(call.body),
+        opens ? request.value().encode() : std::string(call.body),
         [answered](Result<std::string> bytes) { answered->set_value(std::move(bytes)); });
     if (future.wait_for(copy_answer_max) != std::future_status::ready)
         return Error{Errc::overloaded, "the server's disk did not deliver a part of the backup in time"};

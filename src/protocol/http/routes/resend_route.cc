@@ -145,10 +145,11 @@ Status check_dedup_key_is_kept(const record::Schema& schema, const Resend& resen
     return {};
 }
 
-// Rows of id, whether it is a CloudEvent, and the event. It stops the query when the page is full.
+// Rows of id, whether it is a CloudEvent, the event, its key and its headers.
+// It stops the query when the page is full.
 class LetterPage final : public query::ResultSink {
   public:
-    bool columns(const std::vector<query::QueryColumn>& columns) override { return columns.size() == 3; }
+    bool columns(const std::vector<query::QueryColumn>& columns) override { return columns.size() == 5; }
     bool row(const std::vector<store::Value>& values) override {
         for (std::size_t i = 0; i < values.size(); ++i)
             if (!part({.column = i, .value = values[i]})) return false;
@@ -161,8 +162,10 @@ class LetterPage final : public query::ResultSink {
             letters.emplace_back().id = part.value.integer;
         } else if (part.column == 1) {
             letters.back().is_cloud_event = part.value.integer == 1;
-        } else {
-            letters.back().event += part.value.text;
+        } else if (part.value.type != store::ValueType::null) {
+            intake::Letter& letter = letters.back();
+            if (part.column == 3 && !letter.key) letter.key.emplace();
+            (part.column == 2 ? letter.event : part.column == 3 ? *letter.key : letter.headers) += part.value.text;
             bytes_ += part.value.text.size();
         }
         return true;
@@ -182,7 +185,7 @@ Status read_letters(const RouteContext& context, const Call& call, const std::st
     // SQLite from choosing another order for the condition.
     const std::string after = std::to_string(resend.after);
     request.text =
-        concat("SELECT id, content_type LIKE 'application/cloudevents%', ", resend.corrected, " FROM ",
+        concat("SELECT id, content_type LIKE 'application/cloudevents%', ", resend.corrected, ", _key, _headers FROM ",
                store::quote_name(stream + "_dead_letters"), " WHERE id > ", after,
                resend.id ? concat(" AND id = ", *resend.id) : "",
                " AND id NOT IN (SELECT id FROM sys.resent WHERE stream = ", store::quote_text(stream), " AND id > ",

@@ -234,8 +234,6 @@ Result<Answer> answer_sql(const RouteContext& context, const Call& call, SqlRequ
     AnswerSink sink(context, asked.format, reply);
     const bool is_tile = bound != nullptr && bound->is_tile;
     const bool is_shared_tile = call.route->handler != handle_sql;
-    // A definition ignores the sender's time zone, so that it means the same for every sender.
-    if (!asked.time_zone.empty() && is_definition(asked.statement)) asked.time_zone.clear();
     statement::Request request{
         .text = asked.statement,
         .parameters = std::move(asked.parameters),

@@ -51,14 +51,15 @@ class Unpacking {
 
   private:
     static Error ended() {
-        return {Errc::too_large, "the process that reads this file ran out of memory or failed; use weir produce"};
+        return {Errc::too_large,
+                "the process that reads this file needs more than 768 MiB of memory, or has failed; use weir produce"};
     }
 
     Status wait_for(short event) const {
         for (pollfd watched{child_.socket(), event, 0};;) {
             if (context_.stopping.load()) return Error{Errc::shutting_down, "the server is shutting down"};
             if (context_.parts.clock.monotonic_us() >= call_.query_deadline_us)
-                return Error{Errc::deadline, "this file takes too long to read here; use weir produce"};
+                return Error{Errc::deadline, "this file takes more than 60 s to read here; use weir produce"};
             if (::poll(&watched, 1, unpack_look_ms) > 0) return {};
             if (reply_.hung_up()) return Error{Errc::cancelled, "the client has gone"};
         }

@@ -9,6 +9,7 @@
 #include "query/short_reads.h"
 #include "record/json.h"
 #include "record/time.h"
+#include "sql/origin.h"
 #include "sql/script.h"
 
 #include <algorithm>
@@ -79,7 +80,7 @@ Status take_run_options(Parameters& url, BoundQuery& bound) {
     const SqlRequest asked = TRY(read_sql_request("", "", options));
     if (parameter(options, "timeout_ms")) bound.timeout_ms = asked.timeout_ms;
     if (parameter(options, "max_rows")) bound.rows_max = asked.rows_max;
-    bound.time_zone = asked.time_zone;
+    if (parameter(options, "time_zone")) bound.time_zone = asked.time_zone;
     return {};
 }
 
@@ -107,7 +108,8 @@ Result<Endpoint> Endpoint::of(std::string_view text, const std::vector<DeclaredP
     std::string with_casts = apply::with_numbered_parameters(with_lists, endpoint.parameters, true);
     // A time is bound as text, which is read as a time only where it is compared with one. A page of a view has only
     // such comparisons, and a CAST would take it off its fast path.
-    if (with_casts != endpoint.sql && !query::parse_page_statement(endpoint.sql)) endpoint.sql = std::move(with_casts);
+    if (const auto page = query::parse_page_statement(endpoint.sql); !page || !page->has_limit)
+        endpoint.sql = std::move(with_casts);
     return endpoint;
 }
 
@@ -121,6 +123,8 @@ Result<Endpoint> Endpoint::of_saved(const apply::CatalogObject& query) {
     endpoint.timeout_ms =
         record::parse_duration_ms(query.body[apply::QueryMember::timeout]).value_or(endpoint.timeout_ms);
     endpoint.has_timeout = !query.body[apply::QueryMember::timeout].empty();
+    if (const std::string zone = sql::Origin::of(sql::origin_in_comment(text)).zone; zone != "UTC")
+        endpoint.time_zone = zone;
     // A CHECK needs a worker.
     if (const auto page = query::parse_page_statement(endpoint.sql); page && endpoint.checks_sql.empty())
         endpoint.page_table = page->table;
@@ -183,6 +187,7 @@ Result<BoundQuery> bind_call(std::shared_ptr<const Endpoint> endpoint, const Cal
     if (!format || *format == ResultFormat::parquet || formats > 1)
         return bad_input("parameter format must be ndjson, csv, excel or JSON, and be given once");
     BoundQuery bound{.endpoint = std::move(endpoint), .format = *format};
+    bound.time_zone = bound.endpoint->time_zone;
     const auto take_flag = [&](const char* name) -> Result<bool> {
         if (bound.endpoint->uses(name)) return false;  // a query's own parameter comes first
         const bool is_set = TRY(flag_parameter(url, name));

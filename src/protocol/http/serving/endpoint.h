@@ -26,9 +26,10 @@ struct Endpoint {
     // A query that takes the same values as `sql`, and returns the text of the first CHECK that fails, or NULL.
     std::string checks_sql = {};
     std::int64_t max_age_ms = 0, timeout_ms = limits::sql_timeout_ms_default;
-    os::Digest digest{};       // that the tokens of a saved query carry
-    std::string binding = {};  // as in a statement::Request
-    bool has_timeout = false;  // its definition has TIMEOUT
+    os::Digest digest{};         // that the tokens of a saved query carry
+    std::string binding = {};    // as in a statement::Request
+    bool has_timeout = false;    // its definition has TIMEOUT
+    std::string time_zone = {};  // of the PostgreSQL session that saved it, for callers that name none; empty: UTC
 
     bool uses(std::string_view name) const;
     // Errors of both: invalid_argument, if the SQL has a parameter without a name, or one that the URL needs itself.

@@ -86,7 +86,8 @@ Problem problem_for_holder(const Error& error) {
         return problem_of(
             {Errc::forbidden, "these rows are per customer, and this token has no customers; get a new one that has"});
     if (error.code == Errc::too_large)
-        return problem_of({Errc::too_large, "the query is too large; ask for less, such as a shorter time range"});
+        return problem_of(make_error(Errc::too_large, "the query is too large, or fills more than ", holder_buckets_max,
+                                     " buckets; ask for less, such as a shorter time range"));
     const Problem full = problem_of(error);
     if (full.status == 503 || full.status == 504 || error.code == Errc::deadline)
         return problem_of({Errc::overloaded, "the server could not answer in time; try again later"});

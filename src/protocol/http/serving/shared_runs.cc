@@ -79,8 +79,9 @@ SharedRuns::SharedRuns(ServerParts parts, const cluster::Shards* shards, ShortSq
     : parts_(parts),
       shards_(shards),
       short_sql_(short_sql),
-      busy_(std::make_shared<const TaggedAnswer>(
-          tagged(refused({Errc::overloaded, "too many requests are queued; try again later"})))),
+      busy_(std::make_shared<const TaggedAnswer>(tagged(refused(
+          {Errc::overloaded,
+           "too many requests are queued (all tokens together can have 128 waiting queries); try again later"})))),
       ran_(served_counter(parts.metrics, "run")),
       joined_(served_counter(parts.metrics, "shared")),
       reused_(served_counter(parts.metrics, "cache")) {}

@@ -105,17 +105,17 @@ Writer Call::response(ThrottleSince throttle) const {
     return out;
 }
 
-void Call::answer(Writer&& out, Response::Then then, std::vector<std::string> before) {
+void Call::answer(Writer&& out, Response::Then then, std::vector<Piece> before) {
     out.tags();
     Response response{std::move(before), then};
-    response.pieces.push_back(out.take());
+    response.pieces.push_back({out.take()});
     std::size_t bytes = 0;
-    for (const std::string& piece : response.pieces)
-        bytes += piece.size();
+    for (const Piece& piece : response.pieces)
+        bytes += piece.bytes.size() + piece.then_from_file.bytes;
     if (!out.ok() || bytes > response_bytes_max)
         return hang_up(concat("the response to ", header.api->name, " would be too large"));
     const be32 size(static_cast<std::int32_t>(bytes - sizeof(be32)));
-    std::ranges::copy(bytes_of(size), response.pieces.front().begin());
+    std::ranges::copy(bytes_of(size), response.pieces.front().bytes.begin());
     end(std::move(response));
 }
 

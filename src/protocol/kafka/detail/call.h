@@ -9,6 +9,7 @@
 #include "kafka/detail/survey.h"
 #include "kafka/requests.h"
 #include "os/address.h"
+#include "os/disk.h"
 #include "record/stream.h"
 
 #include <atomic>
@@ -79,9 +80,14 @@ struct CheckedPartition {
 };
 using CheckedPartitions = std::vector<Topic<CheckedPartition>>;
 
+struct Piece {
+    std::string bytes;
+    os::FilePart then_from_file = {};
+};
+
 struct Response {
     enum class Then : std::uint8_t { go_on, close };
-    std::vector<std::string> pieces;  // of its bytes, which begin with their size; none: nothing is sent
+    std::vector<Piece> pieces;  // of its bytes, which begin with their size; none: nothing is sent
     Then then = Then::go_on;
     std::string why = {};  // of a close, for the log
 };
@@ -130,7 +136,7 @@ class Call {
     Writer response(ThrottleSince throttle = {}) const;  // with its header, and throttle_time_ms
     // Exactly one of these three ends the call. Any thread.
     // Adds the last tags. `before`: what was taken from `out` earlier, with large values between that were not copied.
-    void answer(Writer&& out, Response::Then then = Response::Then::go_on, std::vector<std::string> before = {});
+    void answer(Writer&& out, Response::Then then = Response::Then::go_on, std::vector<Piece> before = {});
     void answer_nothing() { end({}); }
     // After the responses to earlier requests.
     void hang_up(std::string why) { end({{}, Response::Then::close, std::move(why)}); }

@@ -240,9 +240,10 @@ void Connections::advance(Peer& peer) {
         if (done.call->throttle_ms > 0)
             peer.muted_until_us = parts_.clock.monotonic_us() + std::int64_t{done.call->throttle_ms} * 1000;
         Response& response = done.response.value();
-        for (std::string& piece : response.pieces) {
-            sent_bytes_.add(static_cast<double>(piece.size()));
-            if (!piece.empty()) connection.write_owned(std::move(piece));
+        for (Piece& piece : response.pieces) {
+            sent_bytes_.add(static_cast<double>(piece.bytes.size() + piece.then_from_file.bytes));
+            if (!piece.bytes.empty()) connection.write_owned(std::move(piece.bytes));
+            connection.write_file(std::move(piece.then_from_file));
         }
         if (response.then == Response::Then::go_on) continue;
         if (!response.why.empty()) note(Cause::protocol, connection, response.why);

@@ -40,8 +40,12 @@ struct Fetch {
         Code code = Code::none;
         std::int64_t start_offset = -1, end_offset = -1;
         std::string records = {};
-        std::size_t counted_bytes = 0;  // against the limits: their record::plain_size(), and nothing for a gap
-        bool takes_lz4 = false;         // the client certainly reads it
+        os::FilePart more_records = {};  // checked batches of a segment, which follow `records`
+        std::size_t counted_bytes = 0;   // against the limits: their record::plain_size(), and nothing for a gap
+        bool takes_lz4 = false;          // the client certainly reads it
+        bool takes_files = false;        // the connection has no TLS
+
+        bool is_empty() const { return records.empty() && more_records.bytes == 0; }
     };
     enum class Found : std::uint8_t { enough, too_little, beyond_end };
 

@@ -1,5 +1,6 @@
 // Fetch sends batches as they are stored. It inflates those that the server compressed, except LZ4 for a client that
 // certainly reads it. Limits count the inflated size either way. A fetch is never incremental: the session id is 0.
+// Batches that need no change are checked here, and then go from the page cache to the socket.
 #include "auth/activity.h"
 #include "definitions/customer_rows.h"
 #include "kafka/detail/broker.h"
@@ -63,6 +64,27 @@ std::string batch_across_gap(std::int64_t from, std::int64_t to, std::int32_t ep
     return record::empty_batch(from, std::min<std::int64_t>(to, from + INT32_MAX), epoch);
 }
 
+// Reads the batches that have waited in their file, so that other ones can follow.
+Status copy_more_records(Fetch::Partition& into) {
+    return std::exchange(into.more_records, {}).append_to(into.records);
+}
+
+Status append_batch(const record::BatchView& batch, os::FilePart place, Fetch::Partition& into) {
+    os::FilePart& more = into.more_records;
+    const bool stays = into.takes_files && !record::is_server_compressed(batch) && place.file != nullptr &&
+                       place.file->descriptor() >= 0 && into.counted_bytes + place.bytes >= copied_records_bytes_max;
+    if (stays && more.file == place.file && more.offset + more.bytes == place.offset) {
+        more.bytes += place.bytes;
+        return {};
+    }
+    TRY(copy_more_records(into));
+    if (!stays)
+        return into.takes_lz4 ? record::append_plain_or_lz4_batch(batch, into.records)
+                              : record::append_plain_batch(batch, into.records);
+    more = std::move(place);
+    return {};
+}
+
 // Leaves out batches that have nothing for the consumer: KafkaJS and sarama would ask for the same offset for ever.
 Status append_batches(Tables& tables, const query::StoredPartition& stored, const BatchLimit& limit,
                       Fetch::Partition& into) {
@@ -71,16 +93,16 @@ Status append_batches(Tables& tables, const query::StoredPartition& stored, cons
     range.block_bytes = 256 * limits::kib;  // stays in the CPU's cache until it is copied
     range.buffer = &tables.blocks;
     const auto batches = TRY(log::PartitionReader::open(tables.disk, stored.dir, stored.bound, range, true));
-    for (std::int32_t epoch = -1; into.records.empty() || into.counted_bytes < limit.bytes;) {
+    for (std::int32_t epoch = -1; into.is_empty() || into.counted_bytes < limit.bytes;) {
         const auto bytes = TRY(batches->next());
-        if (!bytes && into.records.empty())
+        if (!bytes && into.is_empty())
             into.records = batch_across_gap(into.offset, stored.bound.end_offset, epoch, limit.request);
         if (!bytes) break;
         const record::BatchView batch = TRY(record::read_batch(*bytes));
         epoch = batch.header.leader_epoch;
         if (!TRY(has_record_from(batch, into.offset))) continue;
         const std::size_t size = record::plain_size(batch);
-        if (into.counted_bytes + size > limit.bytes && !(limit.takes_one && into.records.empty())) break;
+        if (into.counted_bytes + size > limit.bytes && !(limit.takes_one && into.is_empty())) break;
         if (size > fetch_bytes_max && batch.header.count > 1) {
             into.records = TRY(slice_of(batch, into.offset, std::max(limit.bytes, limits::mib)));
             into.counted_bytes = into.records.size();
@@ -88,11 +110,10 @@ Status append_batches(Tables& tables, const query::StoredPartition& stored, cons
         }
         if (batch.codec() == record::Codec::zstd && !record::is_server_compressed(batch) &&
             limit.request.version < first_fetch_with_zstd) {
-            if (into.records.empty()) into.code = Code::unsupported_compression_type;
+            if (into.is_empty()) into.code = Code::unsupported_compression_type;
             break;
         }
-        TRY(into.takes_lz4 ? record::append_plain_or_lz4_batch(batch, into.records)
-                           : record::append_plain_batch(batch, into.records));
+        TRY(append_batch(batch, batches->place_of(*bytes), into));
         into.counted_bytes += size;
         // The next batch is probably as large. If that does not fit, it would be read and checked in vain.
         if (size >= copied_records_bytes_max && into.counted_bytes + size > limit.bytes) break;
@@ -176,7 +197,7 @@ Fetch::Found Fetch::read(Tables& tables, std::size_t budget_bytes) {
                 is_cut = is_cut || 2 * partition.counted_bytes >= own_limit;
             }
             // The batches before a damaged one are still sent.
-            if (!status && partition.records.empty()) partition.code = tables.report(status.error());
+            if (!status && partition.is_empty()) partition.code = tables.report(status.error());
             has_error = has_error || partition.code != Code::none;
         }
     }
@@ -187,13 +208,15 @@ Fetch::Found Fetch::read(Tables& tables, std::size_t budget_bytes) {
 
 void Fetch::drop_records() {
     for (Topic<Partition>& topic : topics)
-        for (Partition& partition : topic.partitions)
+        for (Partition& partition : topic.partitions) {
             call->broker.fetches.buffers.give_back(std::exchange(partition.records, {}));
+            partition.more_records = {};
+        }
 }
 
 void Fetch::answer() {
     Writer out = call->response();
-    std::vector<std::string> pieces;
+    std::vector<Piece> pieces;
     if (out.since(7)) {
         out.code(Code::none);
         out.i32(0);  // session
@@ -206,10 +229,11 @@ void Fetch::answer() {
         if (out.since(5)) out.i64(partition.start_offset);
         out.count(0);                    // aborted transactions
         if (out.since(11)) out.i32(-1);  // preferred replica
-        if (partition.records.size() < copied_records_bytes_max) return out.bytes(partition.records);
-        out.count(partition.records.size());
-        pieces.push_back(out.take());
-        pieces.push_back(std::move(partition.records));
+        const std::size_t bytes = partition.records.size() + partition.more_records.bytes;
+        if (partition.more_records.bytes == 0 && bytes < copied_records_bytes_max) return out.bytes(partition.records);
+        out.count(bytes);
+        pieces.push_back({out.take()});
+        pieces.push_back({std::move(partition.records), std::move(partition.more_records)});
     };
     std::size_t number = 0;
     out.structs(topics, [&](Topic<Partition>& topic) {
@@ -263,6 +287,7 @@ Action read_fetch(Reader& in) {
             for (Fetch::Partition& partition : topic.partitions) {
                 partition.code = found.code_at(partition.number);
                 partition.takes_lz4 = takes_lz4;
+                partition.takes_files = !call->broker.options.listener.uses_tls;
             }
         }
         // A consumer that has just started must not take this node's lag for the end of its partitions.

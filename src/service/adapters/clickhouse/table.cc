@@ -241,16 +241,25 @@ class TableOpener {
 
     Status find_fields() {
         std::vector<std::string> left_out;
+        std::vector<std::size_t> lacked;
         for (std::size_t c = 0; c < columns_.size(); c++) {
             if (!found_[c].is_removed && add_field(names_.names[c], FieldSource::column, c)) continue;
             for (const std::string& name : nested_columns(c))
                 if (add_field(name, FieldSource::column, c))
                     table_.fields.back().type.member = name.substr(names_.names[c].size() + 1);
-            if (table_.field_of(FieldSource::column, c) == nullptr) left_out.push_back(names_.names[c]);
+            if (table_.field_of(FieldSource::column, c) != nullptr) continue;
+            left_out.push_back(names_.names[c]);
+            if (find(names_.names[c]) == nullptr) lacked.push_back(c);  // otherwise the table computes it
         }
         if (table_.fields.empty()) return unusable("has no column of the same name as one of the sink's");
         for (const AddedColumn& column : added_)
             add_field(column.name, column.source);
+        std::vector<std::string> unfilled;
+        for (const PresentColumn& column : present_)
+            if (column.default_kind.empty() &&
+                std::ranges::count(table_.fields, column.name, &ClickHouseField::name) == 0)
+                unfilled.push_back(column.name);
+        if (const Status met = check_columns_meet(sink_, lacked, unfilled); !met) return of_table(met.error());
         if (!left_out.empty())
             table_.warnings.push_back(concat("the table ", table_.name, " has no column for ",
                                              join_with(left_out, ", "),

@@ -4,6 +4,7 @@
 #include "base/encodings.h"
 #include "base/number_text.h"
 #include "base/text.h"
+#include "os/address.h"
 #include "os/client_library.h"
 #include "tls/system_bundle.h"
 
@@ -109,8 +110,11 @@ Status Client::connect(const connection::Connection& to) {
                           !needs_tls && CLIENT(mysql_errno)(link_) == tls_failure
                               ? ". To connect without TLS, add ?tls=false to the URL"
                               : "");
-    if (needs_tls && CLIENT(mysql_get_ssl_cipher)(link_) == nullptr)
-        return Error{Errc::io, "MySQL does not offer TLS. Switch it on there, or remove tls from the URL"};
+    const bool takes_clear_text = tls == "false" || (!needs_tls && os::is_loopback(host));
+    if (!takes_clear_text && CLIENT(mysql_get_ssl_cipher)(link_) == nullptr)
+        return Error{Errc::io,
+                     "MySQL does not offer TLS, so its rows would travel in clear text. Switch TLS on there, or write "
+                     "?tls=false in the URL if you trust the network"};
     return prepare_session();
 }
 

@@ -34,6 +34,7 @@ void take_subtype(parquet::Field& field, const Column& column) {
     if (column.subtype == record::Subtype::date) field.type = parquet::Type::date;
     if (column.subtype == record::Subtype::microseconds) field.type = parquet::Type::timestamp_us;
     if (column.subtype == record::Subtype::decimal) field.type = parquet::Type::decimal;
+    if (column.is_local) field.type = parquet::Type::local_timestamp_us;
     field.precision = column.precision;
     field.scale = column.scale;
 }

@@ -151,8 +151,10 @@ class KafkaTarget final : public Target {
     Error failure(rd_kafka_resp_err_t code) {
         constexpr std::array of_rows{RD_KAFKA_RESP_ERR_MSG_SIZE_TOO_LARGE, RD_KAFKA_RESP_ERR_RECORD_LIST_TOO_LARGE,
                                      RD_KAFKA_RESP_ERR_INVALID_RECORD, RD_KAFKA_RESP_ERR_INVALID_TIMESTAMP};
+        const char* const advice =
+            code == RD_KAFKA_RESP_ERR_MSG_SIZE_TOO_LARGE ? "; raise the topic's max.message.bytes" : "";
         return Error{std::ranges::count(of_rows, code) > 0 ? Errc::invalid_argument : Errc::io,
-                     producer_.failure(code).detail};
+                     producer_.failure(code).detail + advice};
     }
 
     const Sink& sink_;

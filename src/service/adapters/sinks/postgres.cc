@@ -82,6 +82,7 @@ const char* postgres_type(const Column& column) {
     if (column.subtype == record::Subtype::decimal) return "numeric";  // without a scale, which would round
     if (column.subtype == record::Subtype::date) return "date";
     if (column.subtype == record::Subtype::time) return "time";
+    if (column.is_local) return "timestamp";
     constexpr std::array names{"text",  "bigint", "double precision", "numeric", "boolean", "timestamptz",
                                "jsonb", "bytea"};
     return names.at(static_cast<std::size_t>(column.type));
@@ -363,8 +364,9 @@ class PostgresTarget final : public Target {
         if (window == nullptr || from_ms == INT64_MIN) return database_.execute(text);
         if (from_ms == INT64_MAX) return {};
         std::string from;
-        append_postgres_value(from, Type::timestamp, store::Value::of(from_ms), window->type);
-        return database_.execute(concat(text, lead, window->name, " >= $1"), {from});
+        // A column of dates cuts off the time, which would turn the moment after a window's start into that window.
+        append_postgres_value(from, Type::timestamp, store::Value::of(from_ms - 1), window->type);
+        return database_.execute(concat(text, lead, window->name, " > $1"), {from});
     }
 
     bool is_upsert() const { return !is_keyed_ && !sink_.relation.key.empty(); }
@@ -672,6 +674,7 @@ class PostgresTarget final : public Target {
         TRY(follow_renames(is_new_table));
         present = TRY(fields_in(table_));
         Texts left_out;
+        std::vector<std::size_t> lacked;
         for (std::size_t c = 0; c < columns_.size(); c++) {
             if (found_[c].is_removed) {
                 left_out.push_back(columns_[c].name);
@@ -690,8 +693,16 @@ class PostgresTarget final : public Target {
             if (const Field* found = find_field(present, columns_[c]))
                 fields_.emplace_back(*found).column = c;
             else if (c < sink_.relation.columns.size())
-                left_out.push_back(columns_[c].name);
+                left_out.push_back(columns_[lacked.emplace_back(c)].name);
         }
+        const char* const without_default =
+            "SELECT attname FROM pg_attribute WHERE attrelid = to_regclass($1) AND attnum > 0 AND NOT attisdropped "
+            "AND NOT atthasdef AND attidentity = '' ORDER BY attnum";
+        Texts unfilled = lacked.empty() ? Texts() : TRY(database_.run(without_default, {table_}));
+        std::erase_if(unfilled, [this](const std::string& name) {
+            return std::ranges::count(fields_, sql_name(name), &Field::name) > 0;
+        });
+        if (const Status met = check_columns_meet(sink_, lacked, unfilled); !met) return of_table(met.error());
         if (!left_out.empty())
             warnings_.push_back(concat("the table ", table_, " has no column for ", join_with(left_out, ", "),
                                        ", so these values are left out. Add the columns and use RESUME SINK, or "

@@ -45,10 +45,10 @@ bool needs_action(const catalog::Fault& fault) {
     return fault.health != catalog::Health::current && !fault.is_expected;
 }
 
-// Leaves out what a source has skipped, because the source has its own condition.
+// Leaves out what a source has skipped or a flow has left out, because those have their own conditions.
 catalog::Fault worst_unreported(const catalog::HealthReport& report, std::string_view relation) {
     for (const catalog::Fault& fault : report.faults_of(relation))
-        if (fault.fails != catalog::Fails::none) return fault;
+        if (fault.fails < catalog::Fails::none) return fault;
     return {};
 }
 

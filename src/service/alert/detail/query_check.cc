@@ -65,7 +65,9 @@ QueryOutcome check_query(const Parts& parts, const Definition& definition, const
     ResultRows sink(grouping_of(parts, definition), is_stopping, !definition.wording().no_data.empty());
     bool is_current = true;
     const auto on_read = [&is_current](const statement::Freshness& freshness, std::int64_t) {
-        is_current = freshness.faults.empty();
+        // One bad event must not keep an alert from ending.
+        is_current = std::ranges::all_of(
+            freshness.faults, [](const catalog::Fault& fault) { return fault.fails == catalog::Fails::omission; });
     };
     const auto summary = run_as_author(parts, definition, definition.said.query, parts.slot, sink, on_read);
     Result<std::vector<Finding>> found = summary ? sink.findings(summary.value().truncated) : summary.error();

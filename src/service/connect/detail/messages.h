@@ -48,7 +48,8 @@ struct Load { std::string id, part; using Answer = std::string; };
 struct Save { std::string id, part, text; };
 struct Settle {};  // waits until view.db has all that the run has stored
 struct Hold { std::uint64_t bytes = 0; using Answer = std::uint64_t; };  // answer: the bytes that the process may hold
-struct News { bool has_gap = false; std::vector<std::string> keys = {}; };  // of changed rows
+// `keys`: of changed rows. With them, the run has been told of all changes up to `entry`.
+struct News { bool has_gap = false; std::vector<std::string> keys = {}; std::int64_t entry = 0; };
 struct Wait { std::int64_t timeout_ms = 0; using Answer = News; };
 struct Store {
     std::string progress, events;

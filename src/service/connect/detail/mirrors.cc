@@ -142,6 +142,13 @@ Status check_no_masked_table(const catalog::CatalogSnapshot& present, const Defi
     return {};
 }
 
+Error new_beside_mask(const Definition& source, const FoundTable& table, const std::string& masked) {
+    return make_error(Errc::conflict, "it is new, and may have the masked values of ", masked,
+                      ". Create its mirror yourself, with a MASK if it needs one, and then RESUME SOURCE ",
+                      sql::quoted_if_needed(source.said.name), ": CREATE TABLE ", sql::quoted_if_needed(table.relation),
+                      ' ', table.columns, " FOLLOW MIGRATIONS ON");
+}
+
 // It checks all tables before it creates the first mirror. One that is not named is skipped if it cannot have any.
 Status open_first_mirrors(const Parts& parts, const Definition& source, std::vector<FoundTable>& tables) {
     const auto owners = mirrors_of_others(*parts.catalog.snapshot()->objects, source);
@@ -152,6 +159,7 @@ Status open_first_mirrors(const Parts& parts, const Definition& source, std::vec
     };
     std::map<std::string, std::string> targets;  // by the mirror's name in lower case
     std::vector<std::pair<FoundTable*, sql::CreateStream>> missing;
+    std::string masked;  // a masked mirror of an earlier source, which may have skipped the tables that have none
     for (FoundTable& table : tables) {
         if (!table.error.empty()) continue;
         if (const auto [other, is_new] = targets.emplace(lower_ascii(table.relation), table.target); !is_new)
@@ -162,7 +170,12 @@ Status open_first_mirrors(const Parts& parts, const Definition& source, std::vec
             return make_error(Errc::conflict, plan.error().detail, ". Add OVERWRITE, a PREFIX or EXCEPT");
         if (!plan) TRY(skip(table, plan.error()));
         if (plan && plan.value()) missing.emplace_back(&table, std::move(*plan.value()));
+        const record::StreamPtr taken = plan ? parts.catalog.snapshot()->stream(table.relation) : nullptr;
+        if (taken == nullptr || !taken->is_table() || taken->schema.masks.empty() || source.has_into()) continue;
+        if (masked.empty() && TRY(has_rows(parts, taken->name))) masked = taken->name;
     }
+    for (const auto& [table, create] : missing)
+        if (!masked.empty() && !table->is_named) table->error = new_beside_mask(source, *table, masked).detail;
     for (const auto& [table, create] : missing)
         if (const Status clear = check_no_masked_table(*parts.catalog.snapshot(), source, create, *table, tables);
             !clear)
@@ -188,10 +201,7 @@ Status check_no_masked_mirror(const catalog::CatalogSnapshot& present, const Def
         const bool is_masked =
             mirror != nullptr ? !mirror->schema.masks.empty() : !former.empty() && former != apply::former_customers;
         if (!is_masked || other.target.empty() || other.target == table.target) continue;
-        return make_error(Errc::conflict, "it is new, and may have the masked values of ", other.relation,
-                          ". Create its mirror yourself, with a MASK if it needs one, and then RESUME SOURCE ",
-                          sql::quoted_if_needed(source.said.name), ": CREATE TABLE ",
-                          sql::quoted_if_needed(table.relation), ' ', table.columns, " FOLLOW MIGRATIONS ON");
+        return new_beside_mask(source, table, other.relation);
     }
     return {};
 }

@@ -51,7 +51,8 @@ void members_of_call_limits(auto& c, const auto& visit) {
     visit("rate", c.rate), visit("rate_per_ms", c.rate_per_ms), visit("cache_ms", c.cache_ms);
 }
 
-// definitions/sink_holds.cc reads these, with `relation_id`, `epoch` and the progress's `offsets`.
+// definitions/sink_holds.cc reads these, with `relation_id`, `epoch` and the progress's `offsets` and
+// `held_entry`.
 void members_of_lossless(auto& d, const auto& visit) {
     visit("is_lossless", d.said.is_lossless), visit("held_bytes_max", d.said.held_bytes_max);
     visit("is_detached", d.is_detached);
@@ -123,7 +124,7 @@ void members_of_progress(auto& p, const auto& visit) {
     visit("unreadable", p.unreadable), visit("forgotten_before_ms", p.forgotten_before_ms);
     visit("range_token", p.range_token), visit("unfiled", p.unfiled), visit("misfits", p.misfits);
     visit("repeated", p.repeated), visit("brokers", p.brokers), visit("began_at", p.began_at);
-    visit("own_sinks", p.own_sinks);
+    visit("own_sinks", p.own_sinks), visit("held_entry", p.held_entry);
 }
 
 void members_of_slot(auto& s, const auto& visit) {

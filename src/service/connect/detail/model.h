@@ -348,6 +348,7 @@ struct Progress {
     bool has_begun = false;                   // a target that stores the position has had one of this epoch
     std::int64_t until = 0;                   // above position.passed: the end of the range that is being sent
     std::vector<std::int64_t> later_bounds;   // of the further batches that a webhook has under way
+    std::int64_t held_entry = 0;              // it has written the rows that KEEP has removed up to this entry
     std::int64_t lag = 0;                     // of views and sources
     std::int64_t stalled_since_ms = 0;        // wall time of its last progress, while it fails or is silent; else 0
     std::int64_t waiting_since_ms = 0;        // wall time since which it has had `lag` and has finished no work; else 0

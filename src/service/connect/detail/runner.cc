@@ -59,6 +59,7 @@ Result<T> await_unless(std::future<T> future, const auto& gives_up) {
 // What the apply thread tells a sink of its relation.
 struct Runner::News {
     std::atomic<bool> is_watched{false}, has_events{false}, has_gap{false};
+    std::atomic<std::int64_t> entry{0};  // the last one whose changes are posted
     os::Inbox<std::vector<std::string>> keys{changed_keys_bytes_max};
     // Owner: the runner's thread.
     ObjectId relation;
@@ -237,7 +238,9 @@ void Runner::watch(ObjectId id) {
     wanted.told = [news = news_, id, bell = bell_](log::Changes&& changes) {
         const std::size_t bytes = changes.bytes();
         for (log::Changes::Rows& rows : changes.views)
-            if (rows.too_many || !news->keys.post(std::move(rows.keys), bytes)) news->has_gap = true;
+            if (!rows.are_held && (rows.too_many || !news->keys.post(std::move(rows.keys), bytes)))
+                news->has_gap = true;
+        news->entry = static_cast<std::int64_t>(changes.visible.value);
         const bool is_news = !changes.views.empty() || std::ranges::count(changes.streams, id) > 0;
         if (is_news) news->has_events = true;
         if (!news->is_watched.exchange(true) || is_news) bell->ring();
@@ -429,6 +432,7 @@ Result<message::News> Runner::answer(message::Wait& question, News& news) {
     if (!news.unwritten.empty()) return message::News{false, news.unwritten};
     if (!news.has_events) bell_->wait_for(milliseconds(question.timeout_ms));
     news.has_events = false;
+    const std::int64_t entry = news.entry;
     const bool has_gap = news.has_gap.exchange(false);
     std::vector<std::vector<std::string>> lists;
     news.keys.drain(lists);
@@ -438,7 +442,7 @@ Result<message::News> Runner::answer(message::Wait& question, News& news) {
     }
     for (std::vector<std::string>& keys : lists)
         std::ranges::move(keys, std::back_inserter(news.unwritten));
-    return message::News{false, news.unwritten};
+    return message::News{false, news.unwritten, entry};
 }
 
 // Waits until view.db has all that this run has stored, and checks that it is still the newest run.

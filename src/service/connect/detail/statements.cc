@@ -3,6 +3,7 @@
 #include "adapters/file_store.h"
 #include "base/ascii.h"
 #include "base/format_rules.h"
+#include "base/text.h"
 #include "binder/tokens.h"
 #include "catalog/mirrored_topics.h"
 #include "catalog/pasts.h"
@@ -404,20 +405,24 @@ std::vector<std::string> warnings_of_tombstones(const Parts& parts, const Change
                    ". To delete the row of its key instead, create the sink with KEY (...)")};
 }
 
-// Returns a warning for each DECIMAL without a scale, if the new sink's target must give it one.
-std::vector<std::string> warnings_of_rounding(const Parts& parts, const Definition& definition) {
+// Returns a warning for each DECIMAL without a scale, if the new sink's target must give it one. Errors:
+// invalid_argument, for files, which have few places, unless they also keep the whole event.
+Result<std::vector<std::string>> check_rounding(const Parts& parts, const Definition& definition) {
     const record::StreamPtr relation = parts.catalog.snapshot()->source(definition.said.relation);
     const Result<Kind> kind = kind_of_endpoint(parts, definition.said);
-    if (definition.said.is_source || relation == nullptr || !kind) return {};
+    if (definition.said.is_source || relation == nullptr || !kind) return std::vector<std::string>();
     const bool is_clickhouse = kind.value() == Kind::clickhouse;
-    if (!is_clickhouse && (!has_files(kind.value()) || !definition.traits(kind.value()).reads_columns)) return {};
+    if (!is_clickhouse && (!has_files(kind.value()) || !definition.traits(kind.value()).reads_columns))
+        return std::vector<std::string>();
     constexpr int clickhouse_digits_max = 76;
-    std::vector<std::string> warnings;
+    std::vector<std::string> warnings, selected;
     for (const record::Column& column : relation->schema.columns) {
         const record::DecimalType type{column.precision, column.scale};
+        std::string& item = selected.emplace_back(sql::quoted_if_needed(column.name));
         if (!column.is_exact() || type.scale != record::DecimalType::no_scale) continue;
         const int places = is_clickhouse ? adapters::clickhouse_places_max : int{type.in_files().scale};
         const int digits = is_clickhouse ? clickhouse_digits_max : int{type.in_files().precision};
+        item = concat("CAST(", item, " AS DECIMAL(", digits, ", ", places, ")) AS ", item);
         warnings.push_back(concat("column ", column.name, " is a DECIMAL without a scale in ", relation->name, ", and ",
                                   is_clickhouse ? "ClickHouse needs" : "files need", " one, so its ",
                                   "values are rounded to ", places, " places there. A row with more than ",
@@ -425,7 +430,14 @@ std::vector<std::string> warnings_of_rounding(const Parts& parts, const Definiti
                                   definition.said.is_lossless ? "gets NULL there" : "is refused",
                                   ". To keep more, give it a scale or make it TEXT"));
     }
-    return warnings;
+    if (warnings.empty() || is_clickhouse || definition.said.is_lossless ||
+        definition.created_in < since::sinks_refuse_losses)
+        return warnings;
+    std::erase(selected, "_deleted");
+    return make_error(Errc::invalid_argument, relation->name,
+                      " has a DECIMAL without a scale, which files would round. Give it a scale, or make it TEXT. Or "
+                      "let the sink read a derived stream or materialized view of SELECT ",
+                      join_with(selected, ", "), " FROM ", sql::quoted_if_needed(relation->name));
 }
 
 // Returns a warning if a new connector would lose a part of a record: one that its stream's columns read and its files
@@ -707,6 +719,8 @@ Result<catalog::Changed> change_connector(const Parts& parts, const AskWorker& a
         if (present.revision > 0)
             return make_error(Errc::already_exists, definition.noun(), ' ', statement.name, " already exists");
         definition = TRY(new_definition(parts, ask, statement, warnings));
+        for (std::string& warning : TRY(check_rounding(parts, definition)))
+            warnings.push_back(std::move(warning));
     } else if (!exists) {
         if (statement.is_optional) return catalog::Changed{};
         return make_error(Errc::not_found, "there is no ", statement.is_source ? "source" : "sink", " named ",
@@ -794,7 +808,6 @@ Result<catalog::Changed> change_connector(const Parts& parts, const AskWorker& a
         TRY(join_earlier_slot(parts, ask, definition));
         if (!is_held && !parts.is_trial) warn(warnings_of_target(parts, definition));
         warn(warnings_of_tombstones(parts, statement));
-        warn(warnings_of_rounding(parts, definition));
         warn(warnings_of_record_parts(parts, definition));
         warn(warnings_of_left_out(parts, definition));
         warn(warnings_of_placeholders(parts, definition));

@@ -43,6 +43,7 @@ struct ConnectorStatus {
     std::optional<std::int64_t> stopped_tables = {};
     std::optional<std::int64_t> held_bytes = {}, held_limit = {};  // of a lossless sink
     std::optional<std::int64_t> held_ms = {};                      // how far its backlog reaches back beyond RETAIN
+    std::optional<std::int64_t> held_rows = {};                    // of the sink of a view
 
     std::int64_t misfits() const {
         std::int64_t count = 0;
@@ -124,6 +125,27 @@ Status measure_lag(const Parts& parts, std::unique_ptr<store::Reader>& reader, c
     const double used = std::max(holds_backlog ? 0 : share(lag_ms, stream.retain_ms),
                                  share(lag, kept) * share(bytes, stream.retain_bytes));
     status.retain_used = lag > kept ? 1 : std::min(used, 1.0);
+    return {};
+}
+
+// The rows that a view holds count for each sink that has not written them all (flow/held_rows.h).
+Status count_held_rows(const Parts& parts, std::unique_ptr<store::Reader>& reader, ObjectId view,
+                       ConnectorStatus& status) {
+    constexpr std::int64_t unremarkable_rows_max = 100'000;  // of a running sink
+    if (!reader)
+        reader = TRY(store::Reader::open(parts.catalog.home().data_dir() + "/view.db", [] { return std::int64_t{0}; }));
+    std::int64_t rows = 0;
+    TRY(reader->begin_snapshot());
+    TRY(reader->query_internal(
+        "SELECT rows FROM main._held_rows WHERE view = ?1 AND last_entry > ?2",
+        [&rows](const std::vector<store::Value>& row) { rows = row[0].integer; },
+        {store::Value::of(static_cast<std::int64_t>(view.packed())), store::Value::of(status.progress.held_entry)}));
+    reader->end_snapshot();
+    status.held_rows = rows;
+    std::string& warning = status.progress.warning;
+    if (rows > (status.progress.state == ConnectorState::running ? unremarkable_rows_max : 0))
+        append_all(warning, warning.empty() ? "" : "; ", "the server holds ", people_count_of(rows, "row"),
+                   " that KEEP has removed from the view, until its sinks have caught up");
     return {};
 }
 
@@ -309,6 +331,10 @@ std::vector<ConnectorStatus> statuses(const Parts& parts, bool of_sources, bool 
                  !measure_lag(parts, reader, *stream, status))
             reader.reset();  // the lag stays unknown
         if (stream && stream->id.packed() == status.definition.relation_id) add_held_bytes(parts, holds, status);
+        if (const apply::ViewPtr view = of_sources ? nullptr : present->view(status.definition.said.relation);
+            with_lag && view && status.definition.is_keyed && !parts.catalog.home().disk_hangs() &&
+            !count_held_rows(parts, reader, view->id, status))
+            reader.reset();
         add_stall(status, parts.clock.wall_ms());
         if (const BinlogPosition& binlog = status.progress.slot.binlog;
             binlog.retention_ms > 0 && binlog.read_until_ms > 0)
@@ -364,7 +390,7 @@ query::ServerTable status_table(const Parts& parts, bool of_sources) {
                      "errors INTEGER, repeated INTEGER, retain_used REAL"
                    : "retain_used REAL, error TEXT, statement TEXT, dead_letters INTEGER, warning TEXT, health TEXT, "
                      "health_since TIMESTAMP, health_message TEXT, column_types JSON, left_out TEXT, held_bytes "
-                     "INTEGER, held_limit INTEGER, nulled INTEGER, missed INTEGER, held_ms INTEGER");
+                     "INTEGER, held_limit INTEGER, nulled INTEGER, missed INTEGER, held_ms INTEGER, held_rows INTEGER");
     const auto rows_within = [parts, of_sources](const sql::StreamScope& scope) {
         const auto visible = catalog::within(parts.catalog.snapshot(), scope);
         const catalog::HealthReport::Ptr health = parts.catalog.health();
@@ -386,11 +412,11 @@ query::ServerTable status_table(const Parts& parts, bool of_sources) {
             if (!of_sources) row.insert(row.end(), {number_or_null(one.dead_letters), text_or_null(progress.warning)});
             if (!of_sources) add_health(health->shown_to(scope, health->worst_of(said.relation)), scope, row);
             if (!of_sources)
-                row.insert(row.end(),
-                           {text_or_null(column_types_json(*visible, one)),
-                            text_or_null(join_with(left_out_fields(parts, one.definition), ", ")),
-                            number_or_null(one.held_bytes), number_or_null(one.held_limit),
-                            number_or_null(one.misfits()), number_or_null(one.missed), number_or_null(one.held_ms)});
+                row.insert(row.end(), {text_or_null(column_types_json(*visible, one)),
+                                       text_or_null(join_with(left_out_fields(parts, one.definition), ", ")),
+                                       number_or_null(one.held_bytes), number_or_null(one.held_limit),
+                                       number_or_null(one.misfits()), number_or_null(one.missed),
+                                       number_or_null(one.held_ms), number_or_null(one.held_rows)});
             if (of_sources)
                 row.insert(row.end(), {text_or_null(progress.warning), text_or_null(one.definition.slot),
                                        number_or_null(one.of_slot(progress.slot.bytes)),
@@ -736,6 +762,8 @@ void register_connector_metrics(const Parts& parts) {
         [](const ConnectorStatus& s) { return Sampled(s.held_bytes); });
     add(false, "held_limit_bytes", "The held bytes at which a lossless sink's stream refuses events.",
         [](const ConnectorStatus& s) { return Sampled(s.held_limit); });
+    add(false, "held_rows", "Rows that KEEP has removed from the sink's view, and that wait for its sinks.",
+        [](const ConnectorStatus& s) { return Sampled(s.held_rows); });
     add(false, "held_seconds", "How far the sink's backlog reaches back beyond the stream's RETAIN.",
         [](const ConnectorStatus& s) {
             return s.held_ms ? Sampled(static_cast<double>(*s.held_ms) / 1000) : Sampled();

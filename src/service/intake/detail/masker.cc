@@ -15,6 +15,23 @@ namespace weir::intake {
 namespace {
 
 constexpr std::size_t schema_id_bytes = 5;
+constexpr std::size_t hidden_bytes_min = 6;  // a shorter value could equal a key or a header by chance
+constexpr int strings_entered_max = 3;       // bounds the recursion; JSON that is encoded more often becomes null
+
+// Returns how many steps of `path` are done after the member `name`, or 0 if it is not on the path. The indexes between
+// the parts of a name such as user.pin are passed over if they are [*].
+std::size_t steps_after(const std::vector<record::PathStep>& path, std::size_t steps, std::string_view name) {
+    for (; steps < path.size(); ++steps) {
+        const std::string& part = path[steps].name;
+        if (path[steps].index == record::PathStep::any_index) continue;
+        if (path[steps].index != -1) break;
+        if (same_text(part, name)) return steps + 1;
+        const std::size_t dot = name.find('.', part.size());
+        if (dot != part.size() || !same_text(part, name.substr(0, dot))) break;
+        name.remove_prefix(dot + 1);
+    }
+    return 0;
+}
 
 // A value that has no more characters than would be shown is hidden completely.
 std::string last_characters(std::string_view text, std::size_t count) {
@@ -85,16 +102,58 @@ Result<std::string> Masker::batch(const record::BatchHeader& sent, record::Recor
     record::BatchBuilder builder;
     records.rewind();
     for (record::Record one; TRY(records.next(one));) {
+        hidden_.clear();
+        notes_hidden_ = one.has_key || one.headers.size() > 1;
         if (one.has_value) {
             const std::size_t id_bytes = schema_.registered && record::has_schema_id(one.value) ? schema_id_bytes : 0;
             out_ = one.value.substr(0, id_bytes);
             TRY(add_event(one.value.substr(id_bytes)));
             one.value = std::string_view(out_).substr(id_bytes) == unmaskable ? unmaskable : out_;
         }
-        builder.add_record(one, one.timestamp_ms);
+        if (hidden_.empty())
+            builder.add_record(one, one.timestamp_ms);
+        else
+            TRY(add_without_hidden(one, builder));
         if (builder.bytes() > limits::body_bytes_max) return too_much_masked();
     }
     return finish_rewritten_batch(builder, sent);
+}
+
+// Hashes `text` if it is a hidden value, or the hidden values between its quotes, as in a key of JSON.
+Result<std::string> Masker::without_hidden(std::string_view text, record::ColumnSource source,
+                                           std::string_view header) const {
+    std::string out;
+    for (std::size_t from = 0; from < text.size();) {
+        const std::string_view part = hidden_.contains(text) ? text : text.substr(from, text.find('"', from) - from);
+        out += hidden_.contains(part) ? store::mask_hash(secret_, part) : std::string(part);
+        from += part.size();
+        if (from++ < text.size()) out += '"';
+    }
+    if (out == text || must_accept_) return out;
+    // A tombstone has no value that would tell us to hash its key, so it would miss its row.
+    const bool is_key = source == record::ColumnSource::key;
+    const auto reads_it = [&](const record::Column& column) {
+        return column.source == source && (is_key || column.header == header);
+    };
+    if (!(is_key && schema_.needs_keys()) && std::ranges::none_of(schema_.columns, reads_it)) return out;
+    return make_error(Errc::invalid_argument, "a record's ", is_key ? "key" : "header ", header,
+                      " repeats a value that the stream's MASK hides. It cannot be hashed here, because a column or "
+                      "compaction relies on it; nothing was stored. Let the producer hash it, or drop that mask");
+}
+
+Status Masker::add_without_hidden(const record::Record& one, record::BatchBuilder& builder) const {
+    const std::string key = TRY(without_hidden(one.key, record::ColumnSource::key, ""));
+    std::vector<record::Header> headers;
+    if (!one.headers.empty()) headers = TRY(record::read_headers(one.headers));
+    std::vector<std::string> values(headers.size());
+    for (std::size_t h = 0; h < headers.size(); ++h) {
+        if (headers[h].value.empty()) continue;  // it may be null
+        values[h] = TRY(without_hidden(headers[h].value, record::ColumnSource::header, headers[h].key));
+        headers[h].value = values[h];
+    }
+    builder.add(one.timestamp_ms, one.has_key ? std::optional<std::string_view>(key) : std::nullopt, one.value,
+                headers);
+    return {};
 }
 
 Status Masker::add_event(std::string_view event) {
@@ -127,6 +186,7 @@ void Masker::walk(JsonCursor& in, Masks& masks) {
         if (steps == mask->path.size() && ended == nullptr) ended = mask;
     }
     if (ended != nullptr) return replace(in, *ended);
+    if (!masks.empty() && in.peek() == '"') return walk_in_string(in, masks);
     if (masks.empty() || !in.take(is_object ? '{' : '[')) return (void)in.skip();
     Masks inner;
     for (std::int32_t index = 0; !in.take(is_object ? '}' : ']') && !in.at_end(); ++index) {
@@ -135,15 +195,38 @@ void Masker::walk(JsonCursor& in, Masks& masks) {
         inner.clear();
         for (const auto& [mask, steps] : masks) {
             const record::PathStep& step = mask->path[steps];
-            if (is_array && step.index == -1)
+            if (const std::size_t after = is_object ? steps_after(mask->path, steps, name) : 0; after > 0)
+                inner.push_back({mask, after});
+            else if (is_array && step.index == -1)
                 inner.push_back({mask, steps});
-            else if (is_object ? step.index == -1 && same_text(step.name, name)
-                               : step.index == index || step.index == record::PathStep::any_index)
+            else if (is_array && (step.index == index || step.index == record::PathStep::any_index))
                 inner.push_back({mask, steps + 1});
         }
         walk(in, inner);
         (void)in.take(',');
     }
+}
+
+// The string is written anew only if a value in its JSON was replaced.
+void Masker::walk_in_string(JsonCursor& in, Masks& masks) {
+    const std::size_t start = in.position();
+    const std::string_view text = in.text().value_or("");
+    JsonCursor inside(text);
+    if ((inside.peek() != '{' && inside.peek() != '[' && inside.peek() != '"') || !record::is_json(text)) return;
+    Masker inner(schema_, secret_);
+    inner.event_ = text;
+    inner.strings_entered_ = strings_entered_ + 1;
+    inner.notes_hidden_ = notes_hidden_;
+    const bool is_too_deep = strings_entered_ == strings_entered_max;
+    if (!is_too_deep) inner.walk(inside, masks);
+    if (!is_too_deep && inner.copied_ == 0) return;
+    hidden_.merge(inner.hidden_);
+    out_ += event_.substr(copied_, start - copied_);
+    copied_ = in.position();
+    if (is_too_deep)
+        out_ += "null";
+    else
+        record::append_json_string(inner.out_.append(text.substr(inner.copied_)), out_);
 }
 
 void Masker::replace(JsonCursor& in, const record::Mask& mask) {
@@ -152,6 +235,7 @@ void Masker::replace(JsonCursor& in, const record::Mask& mask) {
     out_ += event_.substr(copied_, in.position() - copied_);
     const std::string_view text = first == '"' ? in.text().value_or("") : in.skip();
     copied_ = in.position();
+    if (notes_hidden_ && text.size() >= hidden_bytes_min) hidden_.emplace(text);
     if (mask.kind == Kind::null || first == 'n' || (mask.kind == Kind::last && (first == '{' || first == '[')))
         out_ += "null";
     else

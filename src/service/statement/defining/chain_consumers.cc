@@ -3,7 +3,6 @@
 #include "base/text.h"
 #include "binder/tokens.h"
 #include "catalog/pasts.h"
-#include "statement/deleting/reach.h"
 
 #include <algorithm>
 #include <numeric>
@@ -69,20 +68,37 @@ Status await_consumers(const Run& run, const std::string& name, ChainRebuild& re
         return make_error(Errc::conflict, "REBUILD of ", first->name, " replaces events that are read by ", consumers,
                           ". Nothing was changed. To let them keep what they have read and go on with later events, "
                           "add CONSUMERS FROM NOW at the end");
+    // A rebuild moves an event that was joined late back to its arrival, which a sink may have passed. So while a join
+    // keeps events, the sinks must have written all, and nothing may be added before the rebuild.
+    const std::string keepers = concat(
+        "SELECT DISTINCT view FROM sys.omissions WHERE reason = 'no_partner' AND \"offset\" IS NOT NULL AND view IN (",
+        join_with(streams, ", "), ")");
+    const bool has_sinks = !TRY(consumers_listed(run, sinks)).empty();
+    bool keeps_events = false;
+    std::int64_t offsets = 0;
     const std::int64_t began_us = run.context.clock.monotonic_us();
     for (;; pause_statement()) {  // ends after drain_wait_ms
+        keeps_events = keeps_events || (has_sinks && !TRY(consumers_listed(run, keepers)).empty());
+        // Apply refuses the entry if the streams have grown since, so these are read before the consumers' offsets.
+        const catalog::Pasts pasts = TRY(catalog::read_pasts(run.context.catalog.home(), run.context.clock));
+        offsets = 0;
+        for (const apply::ViewPtr& flow : chain) {
+            const std::vector<std::int64_t> ends = catalog::find_in(pasts)(flow->id).end_offsets;
+            offsets = std::accumulate(ends.begin(), ends.end(), offsets);
+        }
         const std::int64_t waited_ms = (run.context.clock.monotonic_us() - began_us) / 1000;
-        const std::string behind =
-            TRY(consumers_listed(run, concat(sinks, " AND coalesce(lag > 0 AND lag_ms >= ", waited_ms, ", true)")));
+        const std::string behind = TRY(consumers_listed(
+            run, concat(sinks, " AND coalesce(lag > 0 AND lag_ms >= ", keeps_events ? 0 : waited_ms, ", true)")));
         if (behind.empty()) break;
         if (waited_ms >= drain_wait_ms)
             return make_error(Errc::conflict, "REBUILD of ", first->name, " has waited 10 s for ", behind,
-                              " to write the earlier events. Nothing was changed. Look at sys.sinks: resume a paused "
-                              "sink, or shorten its EVERY, and send the statement again");
+                              " to write the earlier events. Nothing was changed. ",
+                              keeps_events ? "Pause the senders, because a join keeps events without a partner. " : "",
+                              "Look at sys.sinks: resume a paused sink, or shorten its EVERY, and send the statement "
+                              "again");
     }
-    // Apply refuses the entry if the streams have grown since, so these offsets are read before those of the groups.
-    const catalog::Pasts pasts = TRY(catalog::read_pasts(run.context.catalog.home(), run.context.clock));
     const std::string readers = TRY(consumers_listed(run, groups));
+    if (keeps_events || !readers.empty()) rebuild.read_offsets = offsets;
     if (readers.empty()) return {};
     if (first->id.shard != ShardId())
         return make_error(Errc::conflict, "REBUILD of ", first->name, " cannot move ", readers,
@@ -94,30 +110,7 @@ Status await_consumers(const Run& run, const std::string& name, ChainRebuild& re
         return make_error(Errc::conflict, "REBUILD of ", first->name, " cannot move ", busy,
                           ", which has members or unread events. Nothing was changed. Pause the senders, let the "
                           "consumers read to the end, stop them, and send the statement again");
-    rebuild.read_offsets = 0;
-    for (const apply::ViewPtr& flow : chain) {
-        const std::vector<std::int64_t> ends = catalog::find_in(pasts)(flow->id).end_offsets;
-        rebuild.read_offsets = std::accumulate(ends.begin(), ends.end(), rebuild.read_offsets);
-    }
     return {};
-}
-
-void warn_of_old_rows(const Run& run, const std::string& name, Outcome& outcome) {
-    const auto present = run.context.catalog.snapshot();
-    const apply::ViewPtr first = present->flow(present->declared_name(name));
-    if (first == nullptr || !outcome.has_changed) return;
-    std::vector<std::string> views;
-    for (const apply::ViewPtr& flow : flows_behind(*present, first->id))
-        if (flow->as_table != nullptr && removes_old_rows(*flow->as_table))
-            views.push_back(sql::quote_string(flow->name));
-    if (views.empty()) return;
-    const Result<std::string> sinks = consumers_listed(
-        run, concat("SELECT 'sink ' || name FROM sys.sinks WHERE relation IN (", join_with(views, ", "), ")"));
-    if (sinks && !sinks.value().empty())
-        outcome.summary.value().warnings.emplace_back(
-            WarningCode::affects_connector,
-            concat("the rows that KEEP has removed from a view keep their old values in the target of ", sinks.value(),
-                   ". Correct them there"));
 }
 
 }  // namespace weir::statement

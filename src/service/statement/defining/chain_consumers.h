@@ -13,7 +13,4 @@ namespace weir::statement {
 // if one of them is not ready.
 Status await_consumers(const Run& run, const std::string& name, ChainRebuild& rebuild);
 
-// Warns of the sinks behind this flow whose targets keep rows of the old computation.
-void warn_of_old_rows(const Run& run, const std::string& name, Outcome& outcome);
-
 }  // namespace weir::statement

@@ -66,8 +66,11 @@ void warn_of_members(const Run& run, const std::vector<std::string>& expressions
     });
     if (!query || query.value().members.empty()) return;
     EachRow none;
-    if (const auto ran = read_rows(run, run.context.own_queries, std::move(text), none))
-        add_all(outcome.summary.value().warnings, ran.value().warnings);
+    const auto ran = read_rows(run, run.context.own_queries, std::move(text), none);
+    // A flow's join matches 9 with "9" where a query's cannot, so its doubts about types come from warn_of_doubts().
+    for (const Warning& warning : ran ? ran.value().warnings : Warnings())
+        if (warning.code != WarningCode::mixed_types && warning.code != WarningCode::unmatched_key)
+            add_once(outcome.summary.value().warnings, warning);
 }
 
 void warn_of_members(const Run& run, const sql::FlowQuery& query, Outcome& outcome) {
@@ -402,7 +405,6 @@ Outcome perform(const Run& run, const sql::CreateStream& as_written) {
     Outcome outcome = changed(run, catalog.create(create));
     if (const record::StreamPtr made = catalog.snapshot()->stream(create.name); made != nullptr && outcome.has_changed)
         std::ranges::move(warnings_of_columns(create, *made), std::back_inserter(outcome.summary.value().warnings));
-    if (rebuilds) warn_of_old_rows(run, create.name, outcome);
     if (writes) warn_of_doubts(run, as_written, outcome);
     if (!as_written.query) warn_of_unread_values(run, stream, create.name, outcome);
     if (as_written.query) warn_if_stopped(run, create.name, outcome);
@@ -518,9 +520,7 @@ Outcome perform(const Run& run, const sql::AlterStream& as_written) {
         if (auto refused = check_dependents(run, alter.name, "rebuilding ")) return std::move(*refused);
         TRY(check_disk_space(run.context));
         TRY(await_consumers(run, alter.name, *alter.rebuild));
-        Outcome rebuilt = changed(run, run.context.catalog.alter(alter));
-        warn_of_old_rows(run, alter.name, rebuilt);
-        return rebuilt;
+        return changed(run, run.context.catalog.alter(alter));
     }
     if (alter.schema_step) return perform_schema_step(run, std::move(alter));
     TRY(check_subject(run, alter.subject.value_or("")));

@@ -49,6 +49,10 @@ class ColumnChangeCheck {
             std::ranges::count(alter_.changes, ColumnChangeKind::type, &sql::AlterStream::ColumnChange::kind) > 0;
         if (stream_.is_table() && (!alter_.columns.empty() || retypes)) TRY(check_disk_space(run_.context));
         TRY(check_room_for_new_types());
+        // The catalog's refusal would name definitions that a limited key may not see.
+        if (run_.caller.streams.is_limited() && !apply::check_translated_readers(present_, stream_, next_))
+            TRY(run_.context.auth.check_unlimited(run_.caller,
+                                                  "changing a type that a definition in PostgreSQL's SQL relies on"));
         warn_of_tokens();
         warn_of_types();
         TRY(check_widened_flows());
@@ -145,10 +149,10 @@ class ColumnChangeCheck {
                 old >= 0 && next_.numbered(stream_.schema.columns[static_cast<std::size_t>(old)].number) >= 0;
             if (c < 0 || is_name_kept) continue;
             const record::Column& column = next_.columns[static_cast<std::size_t>(c)];
-            const NamedTexts sinks = ask_for_warning(
-                concat("SELECT s.name, t.value FROM sys.sinks s, json_each(s.column_types) t WHERE s.relation = ",
-                       sql::quote_string(stream_.name), " AND t.key = ", sql::quote_string(column.name),
-                       " AND t.value <> ", sql::quote_string(column.declared_type())));
+            const NamedTexts sinks = ask_for_warning(concat(
+                "SELECT s.name, t.value FROM sys.sinks s, json_each(s.column_types) t WHERE s.relation = ",
+                sql::quote_string(stream_.name), " AND t.key = ", sql::quote_string(column.name), " AND t.value <> ",
+                sql::quote_string(column.declared_type() + (column.is_local ? " LOCAL" : ""))));
             for (const auto& [sink, type] : sinks) {
                 if (sql::is_wider(sql::column_of_type(column.name, type), column))
                     warn_of_wider_sinks(stream_.name, names_of(sinks));

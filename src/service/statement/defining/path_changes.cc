@@ -76,20 +76,41 @@ std::string stored_values_text(std::int64_t count) {
     return concat(count, count == 1 ? " stored value" : " stored values");
 }
 
+const std::string& earlier_name(const record::Stream& stream, const record::Column& renamed) {
+    return stream.schema.columns[static_cast<std::size_t>(stream.schema.numbered(renamed.number))].name;
+}
+
+std::string alter_words(const record::Stream& stream) {
+    return concat("ALTER ", stream.is_table() ? "TABLE " : "STREAM ", sql::quoted_if_needed(stream.name));
+}
+
+// Returns " MASK (...)" with what the member of the column's name lacks, or nothing.
+std::string masks_of_new_name(const record::Schema& next, const record::Column& column) {
+    std::vector<record::Mask> masks = next.masks;
+    sql::copy_masks(masks, {column.path, column.path_text}, sql::member_path(column.name));
+    masks.erase(masks.begin(), masks.begin() + std::ssize(next.masks));
+    return sql::masks_text(masks);
+}
+
 // `why`: the renamed column does not get the path of its new name.
 Error unmasked_name_error(const record::Stream& stream, const record::Schema& next, const record::Column& column,
                           std::string_view why) {
-    const record::ColumnPath path = sql::member_path(column.name);
-    std::vector<record::Mask> masks = next.masks;
-    sql::copy_masks(masks, {column.path, column.path_text}, path);
-    masks.erase(masks.begin(), masks.begin() + std::ssize(next.masks));
-    return make_error(Errc::conflict, "column ",
-                      stream.schema.columns[static_cast<std::size_t>(stream.schema.numbered(column.number))].name,
+    return make_error(Errc::conflict, "column ", earlier_name(stream, column),
                       " has a MASK, and values that are sent under its new name would be stored in clear text. It does "
                       "not get the path ",
-                      sql::quote_string(path.text), ", because ", why, ". Choose another name, or first run ALTER ",
-                      stream.is_table() ? "TABLE " : "STREAM ", sql::quoted_if_needed(stream.name), " ADD",
-                      sql::masks_text(masks));
+                      sql::quote_string(sql::member_path(column.name).text), ", because ", why,
+                      ". Choose another name, or first run ", alter_words(stream), " ADD",
+                      masks_of_new_name(next, column));
+}
+
+Error too_many_paths_error(const record::Stream& stream, const record::Schema& next, const record::Column& column) {
+    const std::string& old = earlier_name(stream, column);
+    const std::string name = sql::quoted_if_needed(column.name), masks = masks_of_new_name(next, column);
+    return make_error(Errc::conflict, "column ", old, " has ", sql::column_paths_max,
+                      " paths, which is the limit, so it could not read events with the new name ", column.name,
+                      ". Add a column for that name, and read coalesce(", sql::quoted_if_needed(old), ", ", name,
+                      "): ", alter_words(stream), " ADD COLUMN ", name, ' ', column.declared_type(),
+                      masks.empty() ? "" : concat("; ", alter_words(stream), " ADD", masks));
 }
 
 // A mask applies when an event arrives, so a path that gets one now may have clear values in stored events.
@@ -148,6 +169,8 @@ class NewNames {
                 column.path.empty() || column.has_path({}))
                 continue;
             const record::ColumnPath path = sql::member_path(column.name);
+            if (!is_mirror && !column.has_path(path.steps) && column.paths().size() >= sql::column_paths_max)
+                return too_many_paths_error(stream_, renamed_, column);
             const std::string why = column.has_path(path.steps) ? "" : obstacle(column, path, is_mirror);
             if (why.empty())
                 claimants_.push_back(&column);

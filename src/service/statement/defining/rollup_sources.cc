@@ -21,7 +21,8 @@ Result<bool> may_have_removed_rows(const Context& context, const apply::ViewDefi
     bool has_removed = false;
     TRY(tables->begin_snapshot());
     TRY(tables->query_internal(
-        concat("SELECT 1 FROM _removed_rows", own, " UNION ALL SELECT 1 FROM _row_views", own,
+        concat("SELECT 1 FROM _removed_rows", own, " UNION ALL SELECT 1 FROM _held_rows", own,
+               " AND rows > 0 UNION ALL SELECT 1 FROM _row_views", own,
                " AND has_expired UNION ALL SELECT 1 FROM _views", own, " AND late > 0 AND ", has_lateness ? 0 : 1,
                " UNION ALL SELECT 1 FROM _windows", own, " AND window_end < (SELECT min(watermark) FROM _watermarks",
                own, " HAVING count(*) = count(watermark)) - ", rows.keep_ms, " LIMIT 1"),

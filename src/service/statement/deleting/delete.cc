@@ -4,6 +4,9 @@
 //
 // The entries are not one transaction. After a failure the same statement finds and removes the rest. With REBUILD, one
 // entry removes the events and corrects all flows (rebuild.h).
+//
+// A DELETE by whole keys needs no search of the table. It is one entry, and does not wait for the erasure
+// (definitions/erased_keys.h).
 #include "base/ascii.h"
 #include "base/format_rules.h"
 #include "base/json_text.h"
@@ -17,6 +20,7 @@
 #include "catalog/flow_faults.h"
 #include "catalog/pasts.h"
 #include "definitions/archive_objects.h"
+#include "definitions/customer_rows.h"
 #include "definitions/partial_joins.h"
 #include "definitions/tables.h"
 #include "log/staging.h"
@@ -30,6 +34,7 @@
 #include "statement/deleting/full_disk.h"
 #include "statement/deleting/reach.h"
 #include "statement/deleting/rebuild.h"
+#include "statement/deleting/whole_keys.h"
 #include "statement/reading/placement.h"
 #include "statement/reading/plain_views.h"
 #include "statement/refreshing/refresh_run.h"
@@ -64,7 +69,8 @@ class Deletion {
           home_(run.context.catalog.home()),
           search_(run, statement, listed) {}
 
-    Result<query::QuerySummary> perform() {
+    // `may_go_by_keys` is false in a second try, after has_refused_keys().
+    Result<query::QuerySummary> perform(bool may_go_by_keys) {
         TRY(check_ready(run_.context));
         TRY(catch_up());
         // An entry that comes after that, such as an alert's, may not become visible until this DELETE has made room.
@@ -72,13 +78,20 @@ class Deletion {
         TRY(explain_refusal(run_.request, check_protection(run_, statement_), refusals_));
         if (!statement_.is_explained) TRY(check_can_begin());
         TRY(search_.check_join());
+        if (may_go_by_keys) find_whole_keys();
         TRY(search_target());
         if (statement_.forgets_ids) TRY(check_has_ids());
         TRY(statement_.rebuilds ? search_rebuilt() : search_below());
         warn_of_refreshed();
         note_emptied_table();
-        TRY(search_.note_unmatched_events(*all_, parts_[0].doomed));
+        const bool has_matches = std::ranges::any_of(parts_, &Part::has_matches);
+        TRY(explain_refusal(run_.request, search_.check_unmatched_events(*all_, parts_[0].doomed, has_matches),
+                            refusals_));
         TRY(search_answers());
+        // Dead letters and stored responses are not hidden, so their DELETE has to wait for the erasure.
+        has_refused_keys_ =
+            whole_keys_ && std::ranges::any_of(parts_, [](const Part& part) { return !part.doomed.offsets.empty(); });
+        if (has_refused_keys_) return Error{Errc::conflict, "the keys are not enough"};
         TRY(search_transactions());
         TRY(check_meaning());
         if (!search_.is_wanted()) return Error{Errc::cancelled, "the statement was cancelled"};
@@ -89,8 +102,8 @@ class Deletion {
                 row_keys_max_ = TRY(deleted_rows_that_fit(run_, *table, erased_row_keys_max));
             forgets_ids_ = statement_.forgets_ids && !rebuild_ && may_have_ids(parts_[0].doomed);
             TRY(check_names_unchanged());
-            index = TRY(carry_out());
-            wait_for_nodes(index);
+            index = TRY(whole_keys_ ? carry_out_by_keys() : carry_out());
+            if (!whole_keys_) wait_for_nodes(index);
             if (statement_.forgets_ids || (rebuild_ && rebuild_->forgets_ids))
                 wait_for_ids(run_, parts_[0].doomed.name, warnings_);
         }
@@ -110,6 +123,7 @@ class Deletion {
     }
 
     bool has_changed() const { return has_changed_; }
+    bool has_refused_keys() const { return has_refused_keys_; }
     std::string notice() const { return notice_; }
 
   private:
@@ -135,13 +149,37 @@ class Deletion {
         return table != nullptr && table->is_table() && !statement_.cascade ? table : nullptr;
     }
 
+    void find_whole_keys() {
+        const record::StreamPtr table = visible_->source(statement_.name);
+        if (table == nullptr || !table->is_table() || table->view || table->is_derived ||
+            all_->format < since::erasure_rounds || statement_.cascade || statement_.forgets_ids ||
+            statement_.rebuilds || statement_.keeps_results ||
+            !apply::check_customer_rows(*all_, run_.caller.streams, table->name))
+            return;
+        whole_keys_ = whole_keys_of(run_, *table, statement_);
+        if (whole_keys_ && is_any_disk_full(run_.context)) whole_keys_.reset();
+    }
+
+    // A partition gets its folder with its first record. For a DELETE by keys, a needless query is most of the cost.
+    bool is_surely_empty(ObjectId stream, PartitionNo partition) const {
+        if (!whole_keys_ || run_.context.disk == nullptr) return false;
+        const Result<bool> exists =
+            run_.context.disk->exists(apply::partition_dir(home_.data_dir(), stream, partition));
+        return exists && !exists.value();
+    }
+
     bool is_of_letters() const {
         return visible_->source(statement_.name) == nullptr &&
                sql::companion_suffix(statement_.name) == sql::dead_letters_suffix;
     }
 
+    Result<bool> wait_until_current() { return home_.catch_up(std::chrono::milliseconds(leader_wait_ms)); }
+    Result<LogIndex> make_room_for_entries() {
+        return log_entry(log::Erase{log::staging_stream, log::Erase::Step::hidden_events});
+    }
+
     Result<bool> try_to_catch_up() {
-        const bool is_current = TRY(home_.catch_up(std::chrono::milliseconds(leader_wait_ms)));
+        const bool is_current = TRY(wait_until_current());
         all_ = run_.context.catalog.snapshot();
         visible_ = catalog::within(all_, run_.caller.streams);
         return is_current;
@@ -154,7 +192,7 @@ class Deletion {
         if (!statement_.is_explained && home_.disk_full()) {
             TRY(check_disk());
             if (is_of_letters()) {
-                TRY(log_entry(log::Erase{log::staging_stream, log::Erase::Step::hidden_events}));
+                TRY(make_room_for_entries());
                 if (TRY(try_to_catch_up())) return {};
             }
         }
@@ -263,7 +301,8 @@ class Deletion {
         add_all(warnings_, TRY(change_doubts(run_)));
         Warnings all = search_.warnings();
         add_all(all, warnings_);
-        const Status guarded = search_.check_names(std::ranges::any_of(parts_, &Part::has_matches));
+        const Status guarded =
+            whole_keys_ ? Status() : search_.check_names(std::ranges::any_of(parts_, &Part::has_matches));
         TRY(check_change(run_.context, run_.caller, run_.request, all));
         TRY(explain_refusal(run_.request, guarded, all));
         TRY(explain_refusal(run_.request, check_flows(), all));
@@ -294,17 +333,23 @@ class Deletion {
     // A stream, a table, or a view as other flows see it.
     Status search(const record::Stream& relation) {
         Doomed doomed{relation.name, relation.view ? "view" : relation.is_table() ? "table" : "stream", relation.id};
-        if (relation.is_table())
+        if (whole_keys_ && whole_keys_->size() == 1 && !statement_.is_explained &&
+            !apply::archive_history(*all_->objects))
+            doomed.count = 1;  // until apply has answered
+        else if (relation.is_table())
             doomed.count = TRY(search_.count(relation.name));
         else
             TRY(search_.find_events(doomed));
-        if (!relation.primary_key.empty() && !relation.view) TRY(search_.find_changes(relation, doomed));
+        if (!relation.primary_key.empty() && !relation.view && !whole_keys_)
+            TRY(search_.find_changes(relation, doomed));
         const apply::ViewPtr flow = all_->flow(relation.name);
-        const bool has_state = flow != nullptr && kept_data(*all_, *flow) != KeptData::none;
+        const bool has_state = flow != nullptr && !whole_keys_ && kept_data(*all_, *flow) != KeptData::none;
         if (has_state && !statement_.is_explained) TRY(search_state(relation, doomed));
         const bool goes_by_keys = doomed.kind == "table" && (statement_.is_explained || doomed.row_keys);
         if (has_state && !goes_by_keys) scanned_.insert(relation.id);
         doomed.note = TRY(search_.mask_note(relation, doomed.count == 0));
+        if (whole_keys_ && statement_.is_explained)
+            doomed.note = "it goes by whole keys, and shares a round of erasure";
         if (doomed.count > 0 && flow != nullptr && keeps_first_events(*all_, *flow))
             doomed.note = "older events do not take the places of these rows. For that, create the view again";
         if (flow != nullptr) search_.note_counted_values(*flow, doomed);
@@ -313,7 +358,7 @@ class Deletion {
         parts_.push_back({std::move(doomed), flow != nullptr && flow->traits().follows_rows});
         if (!relation.view) {
             Doomed letters{concat(relation.name, sql::dead_letters_suffix), "dead letters", relation.id};
-            TRY(search_.find_dead_letters(relation, letters));
+            if (!is_surely_empty(relation.id, dead_letter_partition)) TRY(search_.find_dead_letters(relation, letters));
             if (letters.count || !letters.note.empty()) parts_.push_back({std::move(letters)});
             streams_.push_back(relation.name);
         }
@@ -633,9 +678,6 @@ class Deletion {
     // A sink's dead letter is a copy of a row, so it goes if the correction changes or removes that row.
     Status watch_letters(const apply::ViewDefinition& view) {
         for (ConnectorCopies& sink : sinks_of(view.id)) {
-            if (removes_old_rows(*view.as_table))
-                add_note(run_.caller.streams.is_limited() ? "" : sink.name, "sink",
-                         concat("it passes the changes on. ", removed_rows_note));
             if (sink.letters.empty() || statement_.is_explained) continue;
             const std::vector<std::int64_t> before = TRY(letters_with_rows(run_, *view.as_table, sink));
             parts_.push_back({.doomed = {.name = run_.caller.streams.is_limited() ? "" : sink.name,
@@ -815,6 +857,46 @@ class Deletion {
         if (keep.kept.empty()) keep.removed.clear();
         if (all_->format < since::retractions || (keep.removed.empty() && keep.erased.empty())) return std::nullopt;
         return keep;
+    }
+
+    // Makes flows remember what they lose, if its events stay in the stream where they began.
+    Status log_erasures() {
+        const std::vector<apply::ViewPtr> flows = all_->flows_in_order();
+        const auto flow_of = [&flows](const Doomed& of) {
+            const auto found = std::ranges::find(flows, of.id, &apply::ViewDefinition::id);
+            return found == flows.end() ? nullptr : *found;
+        };
+        const Doomed& target = parts_[0].doomed;
+        if (flow_of(target) == nullptr || all_->format < since::retractions) return {};
+        log::Retract note{.stream = target.id, .step = log::Retract::Step::erasure};
+        for (const Part& part : parts_) {
+            const Doomed& of = part.doomed;
+            const apply::ViewPtr flow = flow_of(of);
+            if (flow == nullptr || flow->type == apply::FlowType::declared_table ||
+                flow->type == apply::FlowType::change_stream || flow->traits().is_recomputed ||
+                (of.keys.empty() && of.offsets.empty()))
+                continue;
+            if (of.kind == "dead letters") {
+                TRY(log_erased_letters(of));
+                continue;
+            }
+            note.erased.push_back(of.id);
+            if (of.kind == "stream") add_removes(of.id, of.offsets, note.removed);
+        }
+        if (!fits_in_entry(note)) note.removed.clear();
+        if (!note.erased.empty()) TRY(log_entry(note));
+        return {};
+    }
+
+    Status log_erased_letters(const Doomed& letters) {
+        for (std::span left(letters.offsets); !left.empty();) {
+            const auto some = left.first(std::min(left.size(), log::removed_ranges_max));
+            log::Retract note{.stream = letters.id, .step = log::Retract::Step::erasure, .erased = {letters.id}};
+            add_removes(letters.id, {some.begin(), some.end()}, note.removed);
+            TRY(log_entry(note));
+            left = left.subspan(some.size());
+        }
+        return {};
     }
 
     // ---- Searching the flows by the condition
@@ -1078,6 +1160,7 @@ class Deletion {
 
     // The response to a request with an Idempotency-Key quotes the events that were rejected.
     Status search_answers() {
+        if (is_surely_empty(log::answers_stream(home_.id()), 0)) return {};
         std::vector<std::string> values, streams;
         for (const std::string& value : search_.quoted_values())
             append_json_text(values.emplace_back(), value);
@@ -1101,6 +1184,7 @@ class Deletion {
     }
 
     Status search_transactions() {
+        if (is_surely_empty(log::staging_stream, 0)) return {};
         auth::Caller unlimited = run_.caller;
         unlimited.streams = {};
         Request request{.text = "SELECT 1 FROM sys.transactions WHERE records > 0", .stays_here = true};
@@ -1115,8 +1199,12 @@ class Deletion {
     }
 
     // The searches went by names, and the entries go by ids. After a SWAP they would name another stream's events.
-    Status check_names_unchanged() const {
-        const bool is_current = TRY(home_.catch_up(std::chrono::milliseconds(leader_wait_ms)));
+    Status check_names_unchanged() {
+        bool is_current = TRY(wait_until_current());
+        if (!is_current && home_.disk_full() && is_of_letters()) {
+            TRY(make_room_for_entries());
+            is_current = TRY(wait_until_current());
+        }
         const auto present = run_.context.catalog.snapshot();
         const auto is_same = [&](const std::string& name) {
             const record::StreamPtr now = present->source(name);
@@ -1219,15 +1307,43 @@ class Deletion {
         return std::string(cut_utf8(text, log::Author::text_bytes_max));
     }
 
-    Result<LogIndex> carry_out() {
+    // Returns the statement's text for the records.
+    std::string begin_changes() {
         has_changed_ = true;
-        const std::string text = logged_text();
+        std::string text = logged_text();
         log::Mark mark{log::Mark::Kind::deletion, text};
         if (const record::StreamPtr object = all_->source(parts_[0].doomed.name)) mark.object = object->id;
         if (sql::same_word(sql::first_word(run_.request.logged_text), "TRUNCATE"))
             mark.statement = "TRUNCATE " + sql::quoted_if_needed(statement_.name);
+        // Its entry does not show which keys had a row, and an undo must know whether it has removed any.
+        if (whole_keys_) mark.changes = {0, parts_[0].doomed.count.value_or(0)};
         mark_ = catalog::mark_for_archive(*all_, mark);
+        return text;
+    }
+
+    // The table is last, because its entry records the DELETE, and its round erases what the others leave behind.
+    Result<LogIndex> carry_out_by_keys() {
+        const std::string text = begin_changes();
+        for (const Part& part : parts_)
+            if (part.erase) TRY(part.erase());
+        TRY(erase_old_connector_states(parts_[0]));
+        Doomed& target = parts_[0].doomed;
+        Result<LogIndex> erased = log_entry(log::Erase{.flow = target.id,
+                                                       .step = log::Erase::Step::whole_keys,
+                                                       .row_keys = *whole_keys_,
+                                                       .version = all_->source(target.name)->version,
+                                                       .author = {run_.caller.name, text}});
+        has_refused_keys_ = !erased && (erased.error().code == Errc::conflict || erased.error().code == Errc::building);
+        if (!erased && erased.error().code != Errc::not_found) return erased;
+        if (!erased) target.count = 0;
+        TRY(erase_new_letters(parts_[0]));
+        return erased ? erased.value() : home_.visible();
+    }
+
+    Result<LogIndex> carry_out() {
+        const std::string text = begin_changes();
         std::int64_t deleted = 0;
+        if (!trim_) TRY(log_erasures());
         if (const Result<LogIndex> rebuilt = rebuild_ ? log_entry(*rebuild_) : LogIndex(); !rebuilt) {
             const Error& error = rebuilt.error();
             has_changed_ = error.code != Errc::conflict && error.code != Errc::building;
@@ -1253,7 +1369,10 @@ class Deletion {
             TRY(erase_refreshed(view));
         for (const Changes& changes : changes_)
             TRY(erase_changes(changes));
-        if (trim_) TRY(log_entry(*trim_));
+        if (trim_) {
+            TRY(log_entry(*trim_));
+            TRY(log_erasures());  // the full disk had no room for that before
+        }
         // No query finds what Kafka's DeleteRecords has hidden, or the staged batches of transactions that have ended.
         for (const Part& part : parts_)
             if (part.doomed.kind == "stream")
@@ -1388,7 +1507,8 @@ class Deletion {
     std::string notice_;                              // of EXPLAIN
     std::size_t row_keys_max_ = erased_row_keys_max;  // in one entry
     bool forgets_ids_ = false;                        // FORGET IDS, unless they have expired
-    bool has_changed_ = false;
+    std::optional<std::vector<std::string>> whole_keys_;
+    bool has_changed_ = false, has_refused_keys_ = false;
 };
 
 // Expands each search() for the target's fields. The condition also runs on flows and dead letters, where a search
@@ -1430,11 +1550,13 @@ Outcome perform(const Run& run, const sql::DeleteRows& statement) {
     };
     const Result<sql::DeleteRows> written = with_written_searches(run, statement, find);
     if (!written) return {written.error(), Cause::statement};
-    if (keeps_history(run.request, statement)) return delete_table_rows(run, statement);
+    if (is_edit(run.request, statement)) return delete_table_rows(run, statement);
     query::QueryLog::Running listed(run.context.queries.log(), run.context.clock, asker_of(run.caller),
                                     sql::without_literals(run.request.text), run.request.arrived_us);
-    Deletion deletion(run, written.value(), listed);
-    Result<query::QuerySummary> summary = deletion.perform();
+    std::optional<Deletion> tried(std::in_place, run, written.value(), listed);
+    Result<query::QuerySummary> summary = tried->perform(true);
+    if (tried->has_refused_keys()) summary = tried.emplace(run, written.value(), listed).perform(false);
+    const Deletion& deletion = *tried;
     // An error's text may quote the condition.
     const bool is_cancelled = listed.is_cancelled() && !summary && summary.error().code == Errc::cancelled;
     const Status ended = listed.end(summary ? Status() : Error{summary.error().code, errc_name(summary.error().code)});

@@ -11,6 +11,7 @@
 #include "sql/column_paths.h"
 #include "sql/flow_reads.h"
 #include "statement/deleting/delete_guard.h"
+#include "statement/deleting/reach.h"
 #include "statement/writing/composed_query.h"
 #include "syntax/parser.h"
 
@@ -161,7 +162,31 @@ Result<std::string> DeleteSearch::mask_note(const record::Stream& stream, bool f
 }
 
 // The condition may read the columns of a partner, so it cannot be tested on such an event.
-Status DeleteSearch::note_unmatched_events(const apply::Definitions& all, Doomed& target) {
+Result<bool> DeleteSearch::matches_unmatched_event(const apply::Definitions& all, const record::Stream& input,
+                                                   const std::string& joiner, const record::Stream& target,
+                                                   bool are_all_listed) {
+    Lineage lineage(all, input);
+    ColumnOrigins origins;
+    for (const apply::ViewPtr& flow : flows_behind(all, input.id))
+        if (const ColumnOrigins& own = lineage.add(*flow); flow->id == target.id) origins = own;
+    std::string columns = "_partition AS \"kept partition\", _offset AS \"kept offset\"";
+    for (const record::Column& column : target.schema.columns)
+        if (const std::string origin = origins.of(column.name); !origin.empty())
+            append_all(columns, ", ", sql::quoted_name(origin), " AS ", sql::quoted_name(column.name));
+    // The list has only the oldest events, so each later one may be kept too.
+    const std::string listed =
+        concat(" FROM sys.omissions WHERE reason = 'no_partner' AND \"offset\" IS NOT NULL AND view = ",
+               sql::quote_string(joiner));
+    const std::string are_kept =
+        are_all_listed
+            ? concat(" AND (\"kept partition\", \"kept offset\") IN (SELECT partition, \"offset\"", listed, ")")
+            : "";
+    if (names_places()) return Error{Errc::invalid_argument, "its offsets are those of other events"};
+    return has_match(target.id, concat("(SELECT ", columns, " FROM ", sql::quoted_name(input.name), ")"), are_kept);
+}
+
+Status DeleteSearch::check_unmatched_events(const apply::Definitions& all, Doomed& target, bool has_matches) {
+    const record::StreamPtr relation = all.source(target.name);
     std::set<ObjectId> upstream{target.id};
     std::vector<std::string> names;
     const std::vector<apply::ViewPtr> flows = all.flows_in_order();
@@ -170,15 +195,37 @@ Status DeleteSearch::note_unmatched_events(const apply::Definitions& all, Doomed
         upstream.insert((*flow)->sources.begin(), (*flow)->sources.end());
         if (!(*flow)->wrong_results.empty()) names.push_back(sql::quote_string((*flow)->name));
     }
-    if (names.empty()) return {};
-    return look(
-        concat("SELECT view, sum(count), max(stream) FROM sys.omissions WHERE reason = 'no_partner' AND view IN (",
-               join_with(names, ", "), ") GROUP BY 1"),
-        [&target](const Values& row) {
-            append_all(target.note, target.note.empty() ? "not reached: " : ". Also not reached: ", row[1].integer,
-                       " events without a partner, which ", row[0].text, " can still join. Delete them from ",
-                       row[2].text.empty() ? "their stream" : row[2].text, " with CASCADE");
-        });
+    if (names.empty() || relation == nullptr) return {};
+    struct Kept {
+        std::string joiner, input;
+        bool are_all_listed = false;
+    };
+    std::vector<Kept> all_kept;
+    TRY(look(concat("SELECT view, max(stream), count(*) = count(\"offset\") FROM sys.omissions WHERE reason = "
+                    "'no_partner' AND view IN (",
+                    join_with(names, ", "), ") GROUP BY 1 HAVING count(\"offset\") > 0"),
+             [&all_kept](const Values& row) {
+                 all_kept.push_back({std::string(row[0].text), std::string(row[1].text), row[2].integer != 0});
+             }));
+    for (const Kept& kept : all_kept) {
+        const record::StreamPtr input = all.stream(kept.input);
+        if (input == nullptr) continue;
+        const Result<bool> matches = matches_unmatched_event(all, *input, kept.joiner, *relation, kept.are_all_listed);
+        if (!matches && !is_unfit(matches.error())) return matches.error();
+        if (!(matches ? matches.value() : has_matches)) continue;
+        const std::string remedy = concat("DELETE FROM ", sql::quoted_if_needed(kept.input), " WHERE ... CASCADE");
+        if (deletion_.allows_stale && !matches) {
+            append_all(target.note, target.note.empty() ? "not reached: " : ". Also not reached: ",
+                       "the events without a partner that ", kept.joiner, " can still join. For those, run ", remedy);
+            continue;
+        }
+        return make_error(Errc::conflict, kept.joiner, " keeps events of ", kept.input, " without a partner, and ",
+                          matches ? "joining them would bring such rows back into "
+                                  : "this condition cannot show that they would bring no such row back into ",
+                          target.name, ". Nothing was deleted. First run ", remedy,
+                          matches ? "" : ", and then send this DELETE with ALLOW STALE at its end");
+    }
+    return {};
 }
 
 void DeleteSearch::note_counted_values(const apply::ViewDefinition& flow, Doomed& doomed) const {
@@ -284,6 +331,9 @@ Status DeleteSearch::find_rows(Doomed& doomed, const record::Stream* shape) {
                    from(sql::quoted_name(concat(doomed.name, apply::keys_suffix))),
                " AND (_is_state = 0 OR _is_state = 1 AND " + is_known + ")", [&](const Values& row) {
                    doomed.keys.push_back(record::fingerprint(secret, row[0].text));
+                   // A late row is also remembered without its window (apply/erasing/erasures.cc).
+                   if (const std::string_view late = row[0].text; shape == nullptr)
+                       doomed.keys.push_back(record::fingerprint(secret, late.substr(0, late.rfind(' '))));
                    rows += 1 - row[1].integer;
                    if (!doomed.row_keys || row[1].integer != 0) return;
                    const std::string& key = (*doomed.row_keys)[doomed.keys.back()] = from_hex(row[2].text).value_or("");

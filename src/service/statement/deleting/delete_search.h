@@ -124,8 +124,9 @@ class DeleteSearch {
     bool names_no_column() const { return names_.size() == names_.count("true"); }
     // Which events the condition may miss, because the stream has a value in clear or as a hash. Empty: none.
     Result<std::string> mask_note(const record::Stream& stream, bool found_none);
-    // Adds to the target's note if it, or a flow in front of it, keeps events that it has not joined yet.
-    Status note_unmatched_events(const apply::Definitions& all, Doomed& target);
+    // Refuses the DELETE if the target, or a flow in front of it, keeps events without a partner that may bring the
+    // deleted values back. With ALLOW STALE, it adds to the target's note instead.
+    Status check_unmatched_events(const apply::Definitions& all, Doomed& target, bool has_matches);
     // Adds to the note if the state of `flow` may keep values of what goes, outside the groups that go.
     void note_counted_values(const apply::ViewDefinition& flow, Doomed& doomed) const;
     // Texts of the condition, and error messages of the dead letters that were found.
@@ -146,6 +147,9 @@ class DeleteSearch {
                   const query::TableRows* table = nullptr);
     // Whether `table` has a row that meets the condition of `relation`, and then `after`.
     Result<bool> has_match(ObjectId relation, const std::string& table, const std::string& after = {});
+    // Whether the condition matches an event of `input` that `joiner` keeps. Unfit, if it reads other columns.
+    Result<bool> matches_unmatched_event(const apply::Definitions& all, const record::Stream& input,
+                                         const std::string& joiner, const record::Stream& target, bool are_all_listed);
     Result<bool> names_values(const record::Stream& target);
     Result<bool> is_exact_without_key(const record::Stream& target, Passage passage);
     Result<bool> matches_remaining_partner(const record::Stream& target, const record::Stream& flow,

@@ -136,6 +136,10 @@ Result<std::string> answer_copy(const Context& context, const auth::Caller& call
 // delete.cc
 Outcome perform(const Run& run, const sql::DeleteRows& deletion);
 
+// indexes.cc. The caller is an admin.
+Outcome perform(const Run& run, const sql::CreateIndex& create);
+Outcome perform(const Run& run, const sql::DropIndex& drop);
+
 // saved.cc. The caller is an admin.
 Outcome perform(const Run& run, const sql::ChangeSaved& change);
 

@@ -334,7 +334,10 @@ class Explanation {
             explained = std::vector{
                 Step{.detail = "a query for this step failed: " + explained.error().detail, .trace = unknown}};
         const bool is_newer = TRY(inquiry_.last_changes(*relation)).defined_ms >= source.append_ms;
-        const catalog::Fault fault = run_.context.catalog.health()->worst_of(flow.name);
+        const catalog::HealthReport::Ptr health = run_.context.catalog.health();
+        catalog::Fault fault;  // the worst, except an omission: the step itself says if this event was left out
+        for (const catalog::Fault& one : health->faults_of(flow.name))
+            if (fault.health == catalog::Health::current && one.fails != catalog::Fails::omission) fault = one;
         for (Step& step : explained.value()) {
             if (is_newer && step.basis == Basis::recomputed)
                 step.add("its definition has changed since the event arrived");

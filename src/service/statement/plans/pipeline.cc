@@ -1,6 +1,7 @@
 #include "statement/plans/pipeline.h"
 
 #include "base/ascii.h"
+#include "base/text.h"
 #include "binder/search.h"
 #include "binder/tokens.h"
 #include "definitions/plain_view.h"
@@ -64,6 +65,9 @@ Result<PipelineObject> object_of(sql::Statement statement, std::string text) {
         add_queried(alert->query, object.reads);
     } else if (const auto* saved = object.as<sql::ChangeSaved>()) {
         if (!saved->is_drop) object.name = saved->name;
+    } else if (const auto* index = object.as<sql::CreateIndex>()) {
+        object.name =
+            !index->name.empty() ? index->name : concat(index->relation, " (", join_with(index->columns, ", "), ')');
     }
     if (!object.name.empty()) return object;
     return sql::error_at(0, "a pipeline's file has only CREATE statements; send others with `weir sql`");
@@ -151,12 +155,13 @@ const char* PipelineObject::kind() const {
     if (const auto* connector = as<sql::ChangeConnector>()) return connector->is_source ? "source" : "sink";
     if (const auto* saved = as<sql::ChangeSaved>()) return saved->is_dashboard ? "dashboard" : "query";
     if (as<sql::CreateView>() != nullptr) return "view";
+    if (as<sql::CreateIndex>() != nullptr) return "index";
     return as<sql::CreatePlainView>() != nullptr ? "plain view" : "alert";
 }
 
 std::string PipelineObject::key() const {
     if (as<sql::ChangeConnector>() != nullptr) return "connector/" + name;
-    if (as<sql::ChangeSaved>() != nullptr) return concat(kind(), '/', name);
+    if (as<sql::ChangeSaved>() != nullptr || as<sql::CreateIndex>() != nullptr) return concat(kind(), '/', name);
     return as<sql::ChangeAlert>() != nullptr ? "alert/" + name : relation_key(name);
 }
 

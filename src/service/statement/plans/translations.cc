@@ -57,7 +57,7 @@ Result<std::optional<PipelineObject>> ListedTranslator::translated(const Pipelin
     if (!definition) return std::optional<PipelineObject>();
     TRY(read_relations());
     pgsql::Session session{.user = caller_.name, .database = "weir"};
-    if (!definition->follows_readers_zone()) session.time_zone = sql::Origin::of(origin).zone;
+    if (definition->kind != pgsql::Definition::Kind::plain_view) session.time_zone = sql::Origin::of(origin).zone;
     session.relations = [this] { return std::span<const pgsql::Relation>(relations_); };
     session.describe = [this](std::string_view name) {
         const std::string table =

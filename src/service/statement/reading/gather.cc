@@ -273,7 +273,7 @@ Result<std::string> answer_rows(const Context& context, std::string_view bytes) 
     out(freshness.is_behind, freshness.stale_ms.value_or(-1));
     if (wants_faults) {
         std::vector<SentFault> faults;
-        for (const catalog::Fault& fault : faults_of_query(context, query))
+        for (const catalog::Fault& fault : told_faults(context, query))
             faults.push_back({fault, catalog::packed_health(fault, context.catalog.snapshot()->format)});
         fault_fields(out, faults);
     }

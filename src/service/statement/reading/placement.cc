@@ -5,6 +5,7 @@
 #include "binder/rewrite.h"
 #include "binder/tokens.h"
 #include "catalog/health.h"
+#include "definitions/indexes.h"
 #include "definitions/tables.h"
 #include "query/explain.h"
 #include "statement/other_shards.h"
@@ -25,9 +26,9 @@ std::string in_shard(const PlacedTable& table) {
 }
 
 // One look at this shard's names and at the directory.
-class Names {
+class PlacedNames {
   public:
-    explicit Names(const Run& run)
+    explicit PlacedNames(const Run& run)
         : own_(run.context.shards->own()),
           scope_(run.caller.streams),
           present_(run.context.catalog.snapshot()),
@@ -139,6 +140,11 @@ class ChangePlacer {
     Result<ShardId> operator()(const sql::DropObject& drop) const {
         return drop.is_view ? for_view(drop.name) : for_name(drop.name);
     }
+    Result<ShardId> operator()(const sql::CreateIndex& create) const { return for_view(create.relation); }
+    Result<ShardId> operator()(const sql::DropIndex& drop) const {
+        if (const auto shard = owner_of(apply::index_kind_name, drop.name)) return *shard;
+        return for_absent();
+    }
     Result<ShardId> operator()(const sql::AlterView& alter) const { return for_view(alter.name); }
     Result<ShardId> operator()(const sql::DeleteRows& deletion) const {
         if (const auto found = names_.find_table(deletion.name)) return found->shard;
@@ -218,7 +224,7 @@ class ChangePlacer {
     const Run& run_;
     cluster::Shards& shards_;
     const Status refreshed_;
-    const Names names_;
+    const PlacedNames names_;
 };
 
 }  // namespace
@@ -231,7 +237,7 @@ std::vector<std::string> table_names(const std::string& text) {
 }
 
 bool is_placed_table(const Run& run, std::string_view name) {
-    return Names(run).find_table(name).has_value();
+    return PlacedNames(run).find_table(name).has_value();
 }
 
 bool is_built_in(const sql::ChangeAlert& change) {
@@ -243,7 +249,7 @@ Result<QueryPlacement> place_query(const Run& run, const std::string& text, bool
     cluster::Shards& shards = *run.context.shards;
     const std::vector<std::string> names = table_names(text);
     if (!is_in_doubt) {
-        const Names cached(run);
+        const PlacedNames cached(run);
         Result<QueryPlacement> placed = cached.place(names);
         const auto is_missing = [&cached](const PlacedTable& table) { return cached.misses(table); };
         if (placed && !placed.value().has_unknown_name && std::ranges::none_of(placed.value().tables, is_missing) &&
@@ -251,7 +257,7 @@ Result<QueryPlacement> place_query(const Run& run, const std::string& text, bool
             return placed;
     }
     const Status refreshed = shards.refresh();
-    QueryPlacement placed = TRY(Names(run).place(names));
+    QueryPlacement placed = TRY(PlacedNames(run).place(names));
     if (placed.has_unknown_name) TRY(Status(refreshed));
     return placed;
 }

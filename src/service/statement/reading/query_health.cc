@@ -2,11 +2,13 @@
 
 #include "base/ascii.h"
 #include "base/reason.h"
+#include "base/text.h"
 #include "binder/reads.h"
 #include "binder/tokens.h"
 #include "catalog/pasts.h"
 #include "catalog/schema_faults.h"
 #include "catalog/wrong_results.h"
+#include "definitions/customer_rows.h"
 #include "definitions/partial_joins.h"
 #include "planner/restate.h"
 #include "planner/widening.h"
@@ -50,6 +52,7 @@ void keep_columns_read(const catalog::CatalogSnapshot& present, const query::Que
 
 // A fault whose health is `current` has an origin only if a refresh has read a range that MIN has cut.
 WarningCode code_of(const Fault& fault) {
+    if (fault.fails == catalog::Fails::omission) return WarningCode::doubtful_input;
     if (fault.health != Health::current || !fault.column.empty()) return WarningCode::not_current;
     return fault.origin.empty() ? WarningCode::doubtful_input : WarningCode::cut_events;
 }
@@ -72,17 +75,52 @@ Health with_stale_allowed(Health worst) {
     return worst == Health::current ? worst : Health::stopped;
 }
 
-// A DELETE cannot be taken back, so it must not decide by a relation that lacks rows. Its own target may have any
-// health, because deleting from it is often the cure.
+// Whether sys.omissions lists an event behind the relation that the query's customers may read. An event without a
+// partner does not count, because that would tell whether another customer's row has its key.
+bool lacks_own_events(const Context& context, const query::QueryRequest& query, const apply::Definitions& present,
+                      const std::string& relation) {
+    std::set<ObjectId> upstream{present.source(relation)->id};
+    std::vector<std::string> names, looks;
+    const std::vector<apply::ViewPtr> flows = present.flows_in_order();
+    for (auto flow = flows.rbegin(); flow != flows.rend(); ++flow) {
+        if (!upstream.contains((*flow)->id)) continue;
+        upstream.insert((*flow)->sources.begin(), (*flow)->sources.end());
+        names.push_back(sql::quote_string((*flow)->name));
+    }
+    Request request{.text = {}, .timeout_ms = query.timeout_ms, .arrived_us = context.clock.monotonic_us()};
+    request.stays_here = true;
+    request.worst_health.reset();
+    query::Pool& pool = context.queries;
+    auth::Caller caller;
+    EachRow listed([&looks](const std::vector<store::Value>& row) {
+        looks.push_back(concat("SELECT 1 FROM ", sql::quoted_name(row[0].text), " WHERE _partition = ", row[1].integer,
+                               " AND _offset IN (", row[2].text, ") LIMIT 1"));
+    });
+    (void)read_rows(
+        {context, caller, request, listed}, pool,
+        concat("SELECT stream, partition, group_concat(DISTINCT \"offset\") FROM sys.omissions WHERE view IN (",
+               join_with(names, ", "), ") AND reason <> 'no_partner' AND \"offset\" IS NOT NULL GROUP BY 1, 2"),
+        listed);
+    caller.streams = sql::StreamScope().for_customers(query.scope.customers()).value();
+    bool is_found = false;
+    EachRow own([&is_found](const auto&) { is_found = true; });
+    for (const std::string& look : looks)  // it fails if the stream is closed to customers
+        if (!is_found) (void)read_rows({context, caller, request, own}, pool, look, own);
+    return is_found;
+}
+
+// A change lasts, so it must not decide by a relation that lacks rows or may have wrong values, even if a query only
+// warns of that. The target of a DELETE may have any health, because deleting from it is often the cure.
 Status check_fault(const Run& run, const Fault& fault, Health worst, Warnings& warnings) {
     const sql::DeleteRows* deletion = run.request.deletion;
     if (deletion != nullptr && same_text(catalog::relation_of_table(deletion->name), fault.relation)) return {};
     if (fault.has_no_rows || (worst == Health::current && fault.health > worst))
         return not_current(message_for(run, fault));
-    if (fault.health > worst && fault.fails == catalog::Fails::all)
+    if (fault.health > worst && (fault.fails == catalog::Fails::all || run.request.is_change))
         return not_current(message_for(run, fault) +
                            ". To read the rows as they are, end the statement with ALLOW STALE, or set allow_stale");
-    const bool lacks_rows = fault.is_copying || (fault.health > Health::behind && fault.fails != catalog::Fails::none);
+    const bool lacks_rows =
+        fault.is_copying || fault.health > Health::behind || code_of(fault) == WarningCode::doubtful_input;
     if (deletion == nullptr || deletion->allows_stale || !lacks_rows) return {};
     const std::string why =
         concat(message_for(run, fault), ". To delete by its rows as they are, add ALLOW STALE after the condition");
@@ -118,7 +156,20 @@ std::vector<Fault> faults_of_query(const Context& context, const query::QueryReq
     std::erase_if(faults, [&visible](const Fault& fault) { return !has_name(*visible, fault.relation); });
     keep_columns_read(*report->definitions(), query, faults);
     for (Fault& fault : faults)
-        fault = report->shown_to(query.scope, std::move(fault));
+        fault = report->shown_to(query.scope.has_customers() ? sql::StreamScope() : query.scope, std::move(fault));
+    return faults;
+}
+
+std::vector<Fault> told_faults(const Context& context, const query::QueryRequest& query) {
+    std::vector<Fault> faults = faults_of_query(context, query);
+    if (!query.scope.has_customers()) return faults;
+    const auto present = context.catalog.snapshot();
+    std::erase_if(faults, [&](const Fault& fault) {
+        if (fault.fails != catalog::Fails::omission) return false;
+        if (present->source(fault.relation) == nullptr) return true;
+        return apply::has_customer_rows(*present, fault.relation, apply::Shown::inputs) &&
+               !lacks_own_events(context, query, *present, fault.relation);
+    });
     return faults;
 }
 
@@ -145,7 +196,7 @@ Status check_health(const Run& run, const query::QueryRequest& query, bool allow
     if (allows_stale || sql::same_word(sql::first_word(query.sql), "EXPLAIN")) worst = with_stale_allowed(worst);
     std::vector<Fault>& faults = freshness.faults;
     if (!faults.empty()) keep_columns_read(*run.context.catalog.snapshot(), query, faults);
-    std::ranges::move(faults_of_query(run.context, query), std::back_inserter(faults));
+    std::ranges::move(told_faults(run.context, query), std::back_inserter(faults));
     std::ranges::stable_sort(faults, catalog::is_worse);
     for (const Fault& fault : faults)
         TRY(check_fault(run, fault, worst, freshness.warnings));

@@ -15,6 +15,8 @@ namespace weir::statement {
 // only if the query reads that column. `query.sql` has no plain views left.
 // A wrong result of a flow (apply::ViewDefinition) travels as a fault whose health is `current`.
 std::vector<catalog::Fault> faults_of_query(const Context& context, const query::QueryRequest& query);
+// The same without what a flow has left out of other customers' events, which would tell of them. It may run queries.
+std::vector<catalog::Fault> told_faults(const Context& context, const query::QueryRequest& query);
 
 // Every query of a statement is checked, by the rules in its request. This returns the request of a statement whose
 // rules are not those of a SELECT.

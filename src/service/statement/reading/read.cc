@@ -6,6 +6,7 @@
 #include "query/sent_rows.h"
 #include "query/tables.h"
 #include "query/view_db.h"
+#include "record/time.h"
 #include "statement/customers.h"
 #include "statement/detail/run.h"
 #include "statement/other_shards.h"
@@ -137,8 +138,12 @@ Result<query::QuerySummary> read_rows(const Run& run, query::Pool& pool, std::st
     // To the pool, a client that is not waited for any longer looks like one that has gone.
     if (!summary && summary.error().code == Errc::cancelled && clock.monotonic_us() >= last_us)
         return Error{Errc::deadline, "the query ran out of time while its client read the result"};
-    if (!summary && expanded) return expanded->in_own_text(std::move(summary).error());
-    if (!summary) return summary;
+    if (!summary) {
+        Error error = std::move(summary).error();
+        if (error.code == Errc::deadline)
+            append_all(error.detail, "; its time limit is ", record::format_duration(run.request.timeout_ms));
+        return expanded ? expanded->in_own_text(std::move(error)) : error;
+    }
     Warnings& warnings = summary.value().warnings;
     warnings.insert(warnings.begin(), freshness.warnings.begin(), freshness.warnings.end());
     for (std::string& why : freshness.missing)

@@ -103,6 +103,7 @@ Result<RefreshInputs> unchanged_inputs(const Run& run, const sql::CreateView& vi
 void note_doubts(const Warnings& warnings, log::Refresh::Fault& fault) {
     // A near miss is left out, because any sender's event can cause one, and a doubt can refuse the queries of tokens.
     for (const Warning& warning : warnings) {
+        if (warning.code == WarningCode::doubtful_input && fault.health != 0) continue;  // the fault says enough
         const bool is_cut = warning.code == WarningCode::cut_events;
         std::string& text = is_cut && fault.health == 0 ? fault.origin : fault.why;
         if (is_cut || (class_of(warning.code) == WarningClass::doubt && warning.code != WarningCode::near_miss))

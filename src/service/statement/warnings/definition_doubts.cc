@@ -1,12 +1,18 @@
 // Finds the doubts of a definition before it is stored.
 #include "binder/binder.h"
+#include "binder/samples.h"
 #include "binder/tokens.h"
+#include "binder/zones.h"
 #include "definitions/stored_sql.h"
+#include "planner/restate.h"
 #include "sql/flow.h"
+#include "sql/flow_doubts.h"
 #include "sql/script.h"
+#include "sql/window_query.h"
 #include "statement/dashboard_link.h"
 #include "statement/defining/protection.h"
 #include "statement/plans/pipeline.h"
+#include "statement/reading/plain_views.h"
 #include "statement/stored_sql.h"
 #include "statement/warnings/doubts.h"
 #include "syntax/parser.h"
@@ -110,6 +116,18 @@ Warnings unknown_members(const Run& run, const std::string& query, bool is_flow)
     return found;
 }
 
+Warnings sampled_flow_doubts(const Run& run, const catalog::CatalogSnapshot& visible, const sql::Statement& statement) {
+    sql::TableShape shape;
+    const Request request{.text = {}, .arrived_us = run.request.arrived_us, .worst_health = std::nullopt};
+    return sql::sample_doubts(
+        sql::flow_doubts(statement, apply::query_shapes(visible, shape)).sampled, sql::Arithmetic::not_run,
+        [&](const std::string& query, sql::ValueSample& sample) {
+            bool wants_more = true;
+            EachRow rows([&](const auto& row) { wants_more = wants_more && sample.add(row[0]); });
+            (void)read_rows({run.context, run.caller, request, rows}, run.context.own_queries, query, rows);
+        });
+}
+
 Result<Warnings> check_defining_sql(const Run& run, const std::vector<DefiningSql>& texts) {
     Warnings all;
     for (const DefiningSql& one : texts) {
@@ -161,7 +179,61 @@ Result<Warnings> check_definition(const Run& run, const sql::Statement& statemen
     TRY(refuse_doubts(SqlUse::definition, protected_alias_doubts(run, statement), nothing_changed));
     const auto visible = catalog::within(run.context.catalog.snapshot(), run.caller.streams);
     TRY(refuse_doubts(SqlUse::definition, new_flow_doubts(*visible, statement), nothing_changed));
+    if (!names_older_semantics(statement))
+        TRY(refuse_doubts(SqlUse::definition, sampled_flow_doubts(run, *visible, statement), nothing_changed));
     return of_names;
+}
+
+Status check_free_of_zone(const Run& run, const sql::Statement& statement, const std::string& zone) {
+    // A plain view follows its reader's zone.
+    if (zone.empty() || std::holds_alternative<sql::CreatePlainView>(statement)) return {};
+    const auto visible = catalog::within(run.context.catalog.snapshot(), run.caller.streams);
+    const std::string quoted = sql::quote_string(zone);
+    const auto refusal = [&zone](std::string_view what, std::string_view advice) {
+        return make_error(Errc::invalid_argument, what,
+                          " depends on the time zone, and a definition does not keep the zone of its request. To use ",
+                          zone, ", ", advice, ". To use UTC, send the statement without a time zone");
+    };
+    std::string advice = concat("name it in the SQL, as in date_trunc('day', ts, ", quoted, ") or (ts AT TIME ZONE ",
+                                quoted, ")::date, and give each constant time its offset");
+    std::vector<DefiningSql> texts = defining_sql(run.context, statement).value_or(std::vector<DefiningSql>());
+    if (const auto* view = std::get_if<sql::CreateView>(&statement); view != nullptr && !texts.empty()) {
+        if (!view->refresh.zone.empty()) return {};
+        texts[0].text = sql::query_without_window_zone(*view);
+        if (view->is_refreshed()) advice = concat("write ZONE ", quoted, " after REFRESH EVERY and its interval");
+        constexpr std::int64_t day_ms = 86'400'000;
+        const sql::ViewWindow& window = view->window;
+        const record::StreamPtr source = visible->source(view->stream);
+        const bool has_days = window.in_months || (window.slide > 0 && window.slide % day_ms == 0);
+        if (has_days && window.kind != sql::WindowKind::session && window.zone.empty() && source != nullptr &&
+            !source->schema.has_event_days())
+            return refusal("the window", source->is_table() ? concat("group by bucket(ts, '1d', ", quoted, ") instead")
+                                                            : concat("write ZONE ", quoted, " after it"));
+    } else if (const auto* saved = std::get_if<sql::ChangeSaved>(&statement)) {
+        texts.push_back({saved->query});
+    } else if (const auto* alter = std::get_if<sql::AlterView>(&statement)) {
+        const catalog::ViewPtr altered = visible->view(visible->declared_name(alter->name));
+        const Result<sql::CreateView> stored = sql::stored_view(altered == nullptr ? "" : altered->statement);
+        for (std::size_t i = 0; stored && i < alter->added.size(); ++i)
+            texts.push_back(
+                {concat("SELECT ", alter->added[i].expression, "\nFROM ", sql::quoted_name(stored.value().stream),
+                        sql::joins_text(stored.value().alias, stored.value().joins)),
+                 sql::RunBy::event_flow});
+    }
+    sql::TableShape shape;
+    for (DefiningSql& one : texts) {
+        const bool is_flow = one.run_by != sql::RunBy::query;
+        if (!is_flow)
+            if (const auto expanded = ExpandedQuery::make(run, one.text); expanded && expanded.value())
+                one.text = expanded.value()->text();
+        const auto parsed = syntax::read_query(one.text, syntax::Grammar::weir);
+        if (!parsed) continue;
+        const syntax::Tree& tree = parsed.value().tree;
+        if (const auto token = sql::binder::first_use_of_zone(tree, *parsed.value().root,
+                                                              shapes_with_buckets(*visible, shape), zone, is_flow))
+            return refusal(concat("the expression at ", tree.tokens[*token].text), advice);
+    }
+    return {};
 }
 
 Status try_definition(const Run& run, const sql::Statement& statement) {

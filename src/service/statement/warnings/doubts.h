@@ -35,6 +35,9 @@ Result<Warnings> change_doubts(const Run& run, bool has_several_matches = false)
 Result<Warnings> check_definition(const Run& run, const sql::Statement& statement);
 // The same for a saved query or a dashboard.
 Result<Warnings> check_saved_names(const Context& context, const auth::Caller& caller, const apply::StoredSql& object);
+// A definition in our own SQL does not store the zone of its request. Errors: invalid_argument, if it depends on
+// `zone`.
+Status check_free_of_zone(const Run& run, const sql::Statement& statement, const std::string& zone);
 // For a careful caller, runs a definition in a trial, and checks the warnings that it gives there. Errors: the same.
 Status try_definition(const Run& run, const sql::Statement& statement);
 
@@ -43,6 +46,11 @@ Status try_definition(const Run& run, const sql::Statement& statement);
 // Returns the doubts about types and keys that a CREATE or an ALTER would give a stream, a table or an incremental
 // view.
 Warnings new_flow_doubts(const catalog::CatalogSnapshot& present, const sql::Statement& statement);
+// As apply::query_shapes(), and a view's shape also has its buckets.
+sql::FindShape shapes_with_buckets(const catalog::CatalogSnapshot& present, sql::TableShape& shape,
+                                   std::size_t depth = 0);
+// Such a flow is a stored one that is created again, so its doubts about types and keys stay warnings.
+bool names_older_semantics(const sql::Statement& statement);
 // Returns a definition that has only the columns which the ALTER adds or changes, for the doubts of their CHECKs.
 sql::CreateStream new_checks_of(const sql::AlterStream& alter);
 

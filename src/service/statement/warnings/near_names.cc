@@ -89,7 +89,9 @@ Error with_near_name(const Run& run, Error error) {
     // nearest() also takes any short name for an abbreviation, such as DE for done.
     if (edit_distance(name, meant) * 3 > name.size() && (name.size() < 4 || !meant.starts_with(name))) meant.clear();
     const std::string of_quotes = is_column ? syntax::advice_on_quotes(run.request.text, error.subject) : "";
-    if (!meant.empty())
+    if (is_column && name == "unknown")
+        error.detail += "; for IS UNKNOWN, write IS NULL";
+    else if (!meant.empty())
         append_all(error.detail, "; did you mean ", *sql::find_named(names, meant),
                    error.reason == Reason::no_such_function ? "()?" : "?");
     else if (!of_quotes.empty())

@@ -3,6 +3,7 @@
 #include "planner/flow_plan.h"
 #include "planner/restate.h"
 #include "sql/alter_view.h"
+#include "sql/flow_buckets.h"
 #include "sql/flow_doubts.h"
 #include "statement/plans/pipeline.h"
 #include "statement/warnings/column_warnings.h"
@@ -18,7 +19,7 @@ namespace {
 Warnings bound_doubts(const catalog::CatalogSnapshot& present, const sql::Statement& statement,
                       const sql::TableShape& own = {}) {
     sql::TableShape shape;
-    const sql::FindShape stored = apply::query_shapes(present, shape);
+    const sql::FindShape stored = shapes_with_buckets(present, shape);
     return sql::flow_doubts(
                statement,
                [&](std::string_view name) { return !own.columns.empty() && name == own.name ? &own : stored(name); })
@@ -85,17 +86,24 @@ Warnings doubts_of(const catalog::CatalogSnapshot&, const auto&) {
     return {};
 }
 
-// Such a flow is a stored one that is created again, so its doubts about types and keys stay warnings.
-bool names_older_semantics(const sql::Statement& statement) {
-    const auto* view = std::get_if<sql::CreateView>(&statement);
-    const auto* stream = std::get_if<sql::CreateStream>(&statement);
-    const int named = view != nullptr                      ? view->semantics
-                      : stream != nullptr && stream->query ? stream->query->semantics
-                                                           : 0;
-    return named != 0 && named < semantics_newest;
-}
-
 }  // namespace
+
+// NOLINTNEXTLINE(misc-no-recursion): at most depth_max deep
+sql::FindShape shapes_with_buckets(const catalog::CatalogSnapshot& present, sql::TableShape& shape, std::size_t depth) {
+    return [&present, &shape, depth](std::string_view name) {
+        constexpr std::size_t depth_max = 4;  // each level may multiply the work
+        const sql::TableShape* found = apply::query_shapes(present, shape)(name);
+        const catalog::ViewPtr view = found == nullptr || depth == depth_max ? nullptr : present.view(shape.name);
+        if (view == nullptr) return found;
+        const Result<sql::CreateView> stored = sql::stored_view(view->statement);
+        if (!stored) return found;
+        const record::StreamPtr root = present.source(stored.value().stream);
+        sql::TableShape read;
+        shape.buckets = sql::flow_buckets(stored.value(), root != nullptr && root->schema.has_event_days(),
+                                          shapes_with_buckets(present, read, depth + 1));
+        return found;
+    };
+}
 
 sql::CreateStream new_checks_of(const sql::AlterStream& alter) {
     sql::CreateStream checked;
@@ -107,6 +115,15 @@ sql::CreateStream new_checks_of(const sql::AlterStream& alter) {
     for (record::Column& column : checked.schema.columns)
         if (column.check_as_written.empty()) column.check_as_written = column.check_sql;
     return checked;
+}
+
+bool names_older_semantics(const sql::Statement& statement) {
+    const auto* view = std::get_if<sql::CreateView>(&statement);
+    const auto* stream = std::get_if<sql::CreateStream>(&statement);
+    const int named = view != nullptr                      ? view->semantics
+                      : stream != nullptr && stream->query ? stream->query->semantics
+                                                           : 0;
+    return named != 0 && named < semantics_newest;
 }
 
 Warnings new_flow_doubts(const catalog::CatalogSnapshot& present, const sql::Statement& statement) {

@@ -13,8 +13,7 @@ CustomerCopyGuard::CustomerCopyGuard(const Run& run, const record::Stream& targe
     if (run.caller.streams.is_for_no_customer()) return;
     const auto present = run.context.catalog.snapshot();
     if (!cluster::is_sharded(run.context.shards) && !apply::has_any_customer_rows(*present->objects)) return;
-    const std::optional<apply::CustomerAccess> access = apply::CustomerAccess::find(*present->objects, target.id);
-    if ((access && access->is_open()) || apply::has_customer_rows(*present, target.name, apply::Shown::rows)) return;
+    if (apply::has_customer_rows(*present, target.name, apply::Shown::rows)) return;
     narrowed_ = run.caller;
     narrowed_->streams = run.caller.streams.for_no_customer();
 }
@@ -30,8 +29,8 @@ Error CustomerCopyGuard::explained(Error error) const {
         concat(target_.is_table() ? "ALTER TABLE " : "ALTER STREAM ", sql::quoted_if_needed(target_.name));
     return make_error(Errc::conflict, error.subject, " has customers' rows, and ", target_.name,
                       " has no PER CUSTOMER, so every reader could read what this statement copies. First run ", alter,
-                      " SET PER CUSTOMER (column). If every customer may see those values, run ", alter,
-                      " SET FOR ALL CUSTOMERS");
+                      " SET PER CUSTOMER (column). If everybody may see those values, copy them from a view that says "
+                      "so: CREATE MATERIALIZED VIEW name FOR ALL CUSTOMERS ALLOW MIXING AS SELECT ...");
 }
 
 }  // namespace weir::statement

@@ -1,6 +1,6 @@
-// A stream or table that INSERT or UPDATE fills has no inputs, so nothing but its own clause protects its rows. If it
-// has none, the statement reads as a caller who names no customer does (definitions/customer_rows.h). That covers every
-// way in which it can reach customers' rows, in any shard.
+// A stream or table that INSERT or UPDATE fills has no inputs, so nothing but its own PER CUSTOMER protects its rows.
+// Without it, the statement reads as a caller who names no customer does (definitions/customer_rows.h). That covers
+// every way in which it can reach customers' rows, in any shard.
 #pragma once
 
 #include "base/result.h"

@@ -14,9 +14,7 @@
 #include <utility>
 
 namespace weir::statement {
-namespace {
 
-// Returns the value of a constant whose comparison with this column converts nothing.
 std::optional<query::OwnedValue> key_constant(const record::Column& column, const syntax::Expr* expr,
                                               std::span<const query::OwnedValue> parameters) {
     const bool is_uuid = column.subtype == record::Subtype::uuid;
@@ -30,6 +28,9 @@ std::optional<query::OwnedValue> key_constant(const record::Column& column, cons
         expr = expr->args[0];
 
     query::OwnedValue value;
+    if (expr->kind == syntax::Kind::unary && expr->op == syntax::Op::negate &&
+        expr->args[0]->kind == syntax::Kind::number)
+        if (const auto number = number_from<std::int64_t>(expr->args[0]->text)) value = query::number_or_null(-*number);
     if (expr->kind == syntax::Kind::parameter && expr->number >= 1 &&
         std::cmp_less_equal(expr->number, parameters.size()))
         value = parameters[static_cast<std::size_t>(expr->number) - 1];
@@ -40,6 +41,8 @@ std::optional<query::OwnedValue> key_constant(const record::Column& column, cons
     if (is_uuid && record::uuid_of_text(value.text) != value.text) return std::nullopt;
     return value;
 }
+
+namespace {
 
 std::optional<query::OwnedValue> fixed_value(const record::Schema& schema, int place, const syntax::Expr& test,
                                              std::span<const query::OwnedValue> parameters) {

@@ -5,6 +5,7 @@
 #pragma once
 
 #include "statement/detail/run.h"
+#include "syntax/tree.h"
 
 #include <optional>
 #include <span>
@@ -22,6 +23,10 @@ using PackedKeys = std::vector<std::string>;  // as from packed_key(), each once
 // given, it returns only their rows. It also updates the index.
 Result<query::OwnedRows> last_held_rows(const Context& context, const record::StreamPtr& table, const HeldRows& held,
                                         const std::optional<PackedKeys>& keys = std::nullopt);
+
+// Returns the value of a constant whose comparison with this column converts nothing.
+std::optional<query::OwnedValue> key_constant(const record::Column& column, const syntax::Expr* expr,
+                                              std::span<const query::OwnedValue> parameters);
 
 // Returns the packed key of the only row that can meet this condition over the table alone, if the condition compares
 // each key column with a constant of the column's own type. Parameters are written as ?1.

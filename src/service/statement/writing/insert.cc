@@ -17,6 +17,7 @@
 #include "catalog/mirrored_topics.h"
 #include "catalog/undo.h"
 #include "cluster/directory.h"
+#include "definitions/plain_view.h"
 #include "query/row_source.h"
 #include "record/batch.h"
 #include "record/now_default.h"
@@ -26,6 +27,8 @@
 #include "statement/detail/run.h"
 #include "statement/known_streams.h"
 #include "statement/other_shards.h"
+#include "statement/packed_values.h"
+#include "statement/visible.h"
 #include "statement/warnings/doubts.h"
 #include "statement/writing/arrival_order.h"
 #include "statement/writing/copied_values.h"
@@ -46,6 +49,7 @@
 #include <set>
 #include <span>
 #include <string>
+#include <unordered_map>
 #include <utility>
 #include <vector>
 
@@ -184,6 +188,67 @@ const syntax::Query* unordered_source(const syntax::Query& root) {
     }
 }
 
+// Whether an ORDER BY decides the order of the query's rows: its own, or that of what it reads first.
+bool is_sorted_query(const std::string& text, const apply::ObjectMap& objects) {
+    std::string next = text;
+    for (std::set<std::string> views; views.insert(next).second;) {
+        const std::string own = next;
+        const auto parsed = syntax::read_query(own, syntax::Grammar::weir);
+        if (!parsed) return true;  // running it gives the error
+        std::vector<syntax::CommonTable> commons;
+        const syntax::Table* first = nullptr;
+        for (const syntax::Query* query = parsed.value().root; query != nullptr;) {
+            if (!query->order_by.empty()) return true;
+            if (query->selects.size() > 1 || query->selects[0]->from.empty()) return false;
+            commons.insert(commons.begin(), query->with.begin(), query->with.end());
+            first = query->selects[0]->from.data();
+            const syntax::CommonTable* common = sql::find_named(commons, first->name, &syntax::CommonTable::name);
+            query = common != nullptr ? common->query : first->query;
+            if (common != nullptr) commons.erase(commons.begin() + (common - commons.data()));
+        }
+        if (const auto view = apply::find_plain_view(objects, first->name)) next = view->sql;
+    }
+    return false;
+}
+
+// Finds rows that have the same key and differ in another value. It keeps hashes, and only those of the first keys.
+class RivalRows {
+  public:
+    RivalRows(const record::Stream& table, std::span<const record::Column* const> columns) {
+        for (const record::Column* column : columns)
+            is_key_.push_back(std::ranges::count(table.primary_key, table.schema.column(column->name)) > 0);
+    }
+
+    bool has_rival(const std::vector<Value>& row) {
+        std::string key, rest;
+        for (std::size_t c = 0; c < row.size(); ++c)
+            pack_value(is_key_[c] ? key : rest, row[c]);
+        const std::hash<std::string> hash;
+        const auto earlier = rests_.find(hash(key));
+        if (earlier != rests_.end()) return earlier->second != hash(rest);
+        if (rests_.size() < keys_max) rests_.emplace(hash(key), hash(rest));
+        return false;
+    }
+
+    // Returns a query that has a row if `query` has rivals. Empty: has_rival() has kept all keys.
+    std::string check_of_other_keys(const std::string& query) const {
+        if (rests_.size() < keys_max) return {};
+        std::vector<std::string> columns, key;
+        for (const bool is_key : is_key_) {
+            columns.push_back(concat("c", columns.size()));
+            if (is_key) key.push_back(columns.back());
+        }
+        return concat("WITH weir_rows(", join_with(columns, ", "), ") AS (", query,
+                      "\n) SELECT 1 FROM (SELECT DISTINCT * FROM weir_rows) GROUP BY ", join_with(key, ", "),
+                      " HAVING count(*) > 1 LIMIT 1");
+    }
+
+  private:
+    static constexpr std::size_t keys_max = 500'000;
+    std::vector<bool> is_key_;
+    std::unordered_map<std::size_t, std::size_t> rests_;  // by key
+};
+
 class Inserter {
   public:
     Inserter(const Run& run, const sql::Insert& insert, record::StreamPtr stream,
@@ -216,7 +281,11 @@ class Inserter {
     // The rate limit was checked when the rows were held.
     Outcome store_held(HeldRows rows) {
         const std::size_t bytes = rows.lines.size();
-        return outcome_of(listed_.end(rows.seen.empty()
+        if (rows.seen.empty()) {  // no other change is in their way
+            rows.read_at = LogIndex(INT64_MAX);
+            rows.version = stream_->version;
+        }
+        return outcome_of(listed_.end(rows.seen.empty() && rows.erasure.empty()
                                           ? send(std::move(rows.lines), {}, false)
                                           : add_outcome(store_if_unchanged(run_, stream_, rows), bytes, false)));
     }
@@ -393,6 +462,33 @@ class Inserter {
         return query.insert(end, concat(" ORDER BY ", order, ", ", rank, ", ", of, "_offset"));
     }
 
+    // Returns a stream of several partitions whose events the query gives partition by partition, because neither it
+    // nor in_arrival_order() sorts them. "": there is none.
+    std::string unsorted_stream() const {
+        if (!stream_->is_table() || action_ == sql::ConflictAction::refuse || has_values() || is_upsert()) return {};
+        if (is_sorted_query(insert_.query, *present_->objects)) return {};
+        const auto parsed = syntax::read_query(insert_.query, syntax::Grammar::weir);
+        if (const syntax::Query* reader = unordered_source(*parsed.value().root)) {
+            const std::vector<syntax::Table>& from = reader->selects[0]->from;
+            const std::string first = present_->declared_name(from[0].name);
+            if (is_stream(first) || (from.size() == 1 && !apply::find_plain_view(*present_->objects, first))) return {};
+        }
+        std::string unsorted;
+        for (const std::string& name : tables_behind(insert_.query, *present_->objects)) {
+            const std::string declared = present_->declared_name(name);
+            const record::StreamPtr source = present_->stream(declared);
+            if (is_stream(declared) && (source == nullptr || source->schema.partitions > 1)) unsorted = name;
+        }
+        return unsorted;
+    }
+
+    Error refusal_of_rivals(const std::string& unsorted) const {
+        return make_error(Errc::invalid_argument, "two rows of this INSERT have the same key of ", stream_->name,
+                          ", and the partitions of ", unsorted,
+                          " would decide which one stays. Nothing was inserted: give the SELECT an ORDER BY, "
+                          "for example by the event time");
+    }
+
     Status read_own_query(const RowEvents& events, RowTaker& rows) {
         const std::vector<std::size_t> places = microseconds_cast_places(insert_.query, events.columns());
         std::string query;
@@ -440,6 +536,8 @@ class Inserter {
         std::size_t waiting = 0;
         bool needs_second_run = false;
         auto next_default = insert_.defaults.begin();
+        const std::string unsorted = is_second_run ? "" : unsorted_stream();
+        RivalRows rivals(*stream_, events.columns());
         RowTaker rows = taker([&](const std::vector<Value>& row) -> Status {
             if (row.size() != count)
                 return make_error(Errc::invalid_argument, "INSERT has ",
@@ -450,6 +548,7 @@ class Inserter {
                 omitted.push_back(next_default->column);
             TRY(events.check_nulls(row, omitted));
             TRY(events.check_empty_texts(row));
+            if (!unsorted.empty() && rivals.has_rival(row)) return refusal_of_rivals(unsorted);
             ++waiting;
             if (needs_second_run) return {};
             events.append(lines, rows.described, row, omitted);
@@ -461,6 +560,10 @@ class Inserter {
             return is_second_run ? store(std::exchange(lines, {})) : Status();
         });
         TRY(read_own_query(events, rows));
+        if (std::string check = rivals.check_of_other_keys(insert_.query); !check.empty()) {
+            RowTaker found = taker([&](const std::vector<Value>&) -> Status { return refusal_of_rivals(unsorted); });
+            TRY(read(std::move(check), found, Purpose::page));
+        }
         warn_of_positions(rows.described);
         add_all(summary_.warnings, events.doubts(rows.described));
         add_all(summary_.warnings, doubts_);
@@ -623,9 +726,12 @@ class Inserter {
 
     // A copy's batch is spread over partitions, so `index` does not say which of its rows it is.
     Error unfit_row(Error error, std::uint32_t index, const std::string& why) const {
-        error.detail = concat(can_copy_from(insert_.source) ? "an event" : concat("row ", done() + index + 1),
-                              " does not fit ", stream_->name, done() == 0 ? ", so nothing was inserted: " : ": ", why,
-                              is_one_batch() ? "" : ". Leave such rows out with WHERE, or change the column");
+        error.detail = concat(
+            can_copy_from(insert_.source) ? "an event" : concat("row ", done() + index + 1), " does not fit ",
+            stream_->name, done() == 0 ? ", so nothing was inserted: " : ": ", why,
+            is_one_batch()
+                ? ""
+                : ". Convert the value, as with round() or CAST, leave such rows out with WHERE, or change the column");
         return error;
     }
 

@@ -155,7 +155,7 @@ Result<HeldRows> hold_new_rows(const Run& run, const record::StreamPtr& table, s
     const Request request = request_for_keys(run);
     rows.read_at = TRY(keys.check_stored({run.context, run.caller, request, run.sink}));
     for (const std::string& key : keys.keys())
-        add_seen(run, rows.seen, key, {});
+        add_seen(run.context, rows.seen, key, {});
     rows.lines = std::move(lines);
     return rows;
 }

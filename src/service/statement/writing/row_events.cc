@@ -100,7 +100,7 @@ void append_inserted(std::string& out, const record::Column& column, const std::
                 return is_number ? append_all(out, *ms) : append_json_string(out, value.text);
             if (is_number && column.number_format == record::NumberFormat::plain)
                 if (const auto number = number_only_in_sql(value.text)) return append_all(out, number->digits());
-            if (zone && written == record::ColumnType::timestamp && column.time_rule == nullptr)
+            if (zone && written == record::ColumnType::timestamp && column.time_rule == nullptr && !column.is_local)
                 if (const auto time = zone->with_offset(value.text)) return append_json_string(out, *time);
             if (!is_json || !record::is_json(value.text)) return append_json_string(out, value.text, JsonStyle::stored);
             out += record::compact_json(value.text);
@@ -209,7 +209,8 @@ Status RowEvents::check_empty_texts(const std::vector<Value>& row) const {
         if (type == "TEXT" || type == "JSON" || type == "BLOB") continue;
         return with_reason(Reason::invalid_value,
                            make_error(Errc::invalid_argument, "column ", columns_[c]->name, " is ", type,
-                                      ", and cannot take an empty text. For no value, write NULL or nullif(x, '')"));
+                                      ", and cannot take an empty text. For no value, write NULL or nullif(x, ''). "
+                                      "In COPY, leave out the quotes, or add the option (NULL '')"));
     }
     return {};
 }

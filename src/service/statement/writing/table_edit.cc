@@ -27,6 +27,7 @@
 
 #include <algorithm>
 #include <map>
+#include <numeric>
 #include <optional>
 #include <set>
 #include <utility>
@@ -96,7 +97,7 @@ class TableEditor {
         const DecodedRows stored = TRY(decode_rows(run_.context, out_.table, out_.rows.lines));
         if (stored.rejection) return *stored.rejection;
         if (stored.rows.size() != intended_.size()) return Error{Errc::corrupt, "the new rows could not be read back"};
-        for (std::size_t row = 0; row < stored.rows.size(); ++row) {
+        for (const std::size_t row : returned_order()) {
             const bool deletes = edit_.kind == EditKind::deletion;
             if (row < old_keys_.size() && old_keys_[row] != packed_key(table_, borrowed_row(stored.rows[row])))
                 return refuse_new_key();
@@ -130,6 +131,15 @@ class TableEditor {
     bool changes_keys() const { return edit_.kind == EditKind::update && table_.primary_key.size() == width_; }
     bool joins() const { return !edit_.change.from.text.empty(); }
     bool is_wanted() const { return !listed_.is_cancelled() && !run_.context.stopping && run_.sink.wanted(); }
+
+    // Returns the places of the new rows. Those of a merge come in the order in which they were proposed.
+    std::vector<std::size_t> returned_order() const {
+        std::vector<std::size_t> order(intended_.size());
+        std::iota(order.begin(), order.end(), 0);
+        if (edit_.kind == EditKind::merge)
+            std::ranges::sort(order, {}, [this](std::size_t row) { return proposed_as_.at(row); });
+        return order;
+    }
 
     // Returns the outermost column of which this one reads a part. A new event has only that column's value.
     std::optional<std::size_t> whole_of(std::size_t place) const {
@@ -369,6 +379,7 @@ class TableEditor {
         if (edit_.kind == EditKind::merge) {
             proposals_.at(static_cast<std::size_t>(row[row.size() - 2].integer)).is_matched = true;
             if (row.back().integer == 0) return {};
+            proposed_as_.push_back(row[row.size() - 2].integer);
         }
         std::vector<query::QueryColumn> types;
         std::vector<store::Value> values;
@@ -394,7 +405,7 @@ class TableEditor {
             intended_bytes_ += value.text.size();
         for (std::size_t c = 0; c < width_ && changes_keys(); ++c)
             old_rows_[key].push_back(query::own(row[c]));
-        if (!is_held) add_seen(run_, out_.rows.seen, key, row.first(width_));
+        if (!is_held) add_seen(run_.context, out_.rows.seen, key, row.first(width_));
         return check_size();
     }
 
@@ -403,7 +414,8 @@ class TableEditor {
             if (proposal.is_matched) continue;
             out_.rows.lines += proposal.line;
             intended_.emplace_back();
-            if (!is_held_key(proposal.key)) add_seen(run_, out_.rows.seen, proposal.key, {});
+            proposed_as_.push_back(&proposal - proposals_.data());
+            if (!is_held_key(proposal.key)) add_seen(run_.context, out_.rows.seen, proposal.key, {});
         }
         return check_size();
     }
@@ -420,7 +432,7 @@ class TableEditor {
             are_free = are_free && keys.insert(key).second;
             if (old_rows_.erase(key) > 0) continue;
             are_free = are_free && !held.contains(key);
-            if (!is_held_key(key)) add_seen(run_, absent, key, {});
+            if (!is_held_key(key)) add_seen(run_.context, absent, key, {});
         }
         if (!are_free || (!absent.empty() && !TRY(has_seen_rows(run_, table_, absent, out_.rows.read_at))))
             return with_reason(Reason::repeated_key, make_error(Errc::invalid_argument, "two rows of ", table_.name,
@@ -443,6 +455,7 @@ class TableEditor {
             old_rows_.erase(packed_key(table_, borrowed_row(row)));
         if (!old_rows_.empty()) return deleted.rejection.value_or(reads_differently("a key column"));
         out_.rows.lines += lines;
+        out_.has_old_keys = !lines.empty();
         return check_size();
     }
 
@@ -528,6 +541,7 @@ class TableEditor {
     const HeldRows::Index* held_index_ = nullptr;
     bool has_held_rows_ = false;  // that are not deleted
     std::vector<Proposal> proposals_;
+    std::vector<std::int64_t> proposed_as_;  // for each new event of a merge: its place among those
     bool has_several_matches_ = false;       // of one row in a join
     std::set<std::string> matched_keys_;     // these three are for a join
     std::vector<std::string> match_inputs_;  // of RETURNING, for each changed row

@@ -1,5 +1,5 @@
 // Edits: statements that write new rows of a table from its present ones. They are UPDATE, an INSERT whose ON CONFLICT
-// keeps something of the old row, and a DELETE that only writes `_deleted` rows. An edit changes all its rows or none,
+// keeps something of the old row, and a DELETE that writes `_deleted` rows. An edit changes all its rows or none,
 // and loses no other client's change (table_rows.h).
 #pragma once
 
@@ -18,6 +18,7 @@ struct TableEdit {
     std::vector<sql::Assignment> assignments = {};  // a merge without any leaves the present rows as they are
     sql::WrittenExpression condition = {};          // of a merge
     std::string proposed = {};                      // of a merge: the events of the INSERT
+    bool keeps_history = false;                     // of a deletion
 };
 
 // table_edit.cc. Tries once. With Request::holds_edits, the caller holds the result, and otherwise it stores it.
@@ -25,6 +26,7 @@ struct EditedRows {
     record::StreamPtr table;
     HeldRows rows = {};
     Warnings warnings = {};
+    bool has_old_keys = false;  // an UPDATE has given rows new keys, and deletes the old ones
 };
 Result<EditedRows> compute_edit(const Run& run, const TableEdit& edit, record::StreamPtr table, LogIndex read_at,
                                 const query::QueryLog::Running& listed);
@@ -32,8 +34,12 @@ Result<EditedRows> compute_edit(const Run& run, const TableEdit& edit, record::S
 // update.cc
 Outcome merge_into_table(const Run& run, const sql::Insert& insert, std::string proposed,
                          query::QueryLog::Running& listed);
-// Whether the DELETE is an edit. Any other erases the rows with their history (delete.cc).
-inline bool keeps_history(const Request& request, const sql::DeleteRows& deletion) {
+// Returns the text of an UPDATE, upsert or DELETE for its mark in the archive, or "" if there are no marks.
+std::string marked_change(const Context& context, const std::string& text, const std::string& table, bool is_update);
+// Returns HeldRows::erasure for a statement that is logged with this text, or "" while the format has no erasure.
+std::string erasure_by(const Context& context, std::string_view logged_text);
+// Whether the DELETE is an edit. Any other is in delete.cc.
+inline bool is_edit(const Request& request, const sql::DeleteRows& deletion) {
     return deletion.keeps_history || !deletion.returning.empty() || (request.held != nullptr && !deletion.is_explained);
 }
 Outcome delete_table_rows(const Run& run, const sql::DeleteRows& deletion);

@@ -1,8 +1,10 @@
 #include "statement/writing/table_rows.h"
 
 #include "base/reason.h"
+#include "base/text.h"
 #include "binder/rewrite.h"
 #include "binder/tokens.h"
+#include "definitions/erased_keys.h"
 #include "query/row_source.h"
 #include "record/exact_number.h"
 #include "record/fingerprint.h"
@@ -10,6 +12,7 @@
 #include "record/rejection_reason.h"
 #include "record/subtypes.h"
 #include "statement/packed_values.h"
+#include "statement/read_versions.h"
 
 #include <algorithm>
 #include <chrono>
@@ -22,12 +25,11 @@ namespace {
 constexpr std::int64_t retry_patience_ms = 30'000;
 constexpr int retry_pause_ms_max = 32;
 
-record::Fingerprint row_fingerprint(const Run& run, ValueSpan row) {
+record::Fingerprint row_fingerprint(const Context& context, ValueSpan row) {
     std::string packed;
     for (const store::Value& value : row)
         pack_value(packed, value);
-    return row.empty() ? record::Fingerprint()
-                       : record::fingerprint(run.context.catalog.home().fingerprint_key(), packed);
+    return row.empty() ? record::Fingerprint() : record::fingerprint(context.catalog.home().fingerprint_key(), packed);
 }
 
 Error changed_before_commit(const record::Stream& table) {
@@ -43,6 +45,8 @@ Result<LogIndex> check_seen(const Run& run, const record::Stream& table, const H
     const record::StreamPtr now = run.context.catalog.snapshot()->stream(table.name);
     if (now == nullptr || now->id != table.id) return lost_its_name(table.name);
     if (now->version != held.version) return changed_before_commit(table);
+    if (!held.read_version.empty() && held.read_version != TRY(present_version(run.context, table.id)))
+        return changed_before_commit(table);
     if (!TRY(has_seen_rows(run, table, held.seen, read_at))) return changed_before_commit(table);
     return read_at;
 }
@@ -67,7 +71,8 @@ Result<bool> has_unchanged_rows(const Run& run, const record::StreamPtr& table, 
 Result<replica::IngestOutcome> send_until_checked(const Run& run, const record::StreamPtr& table,
                                                   const HeldRows& rows) {
     if (table->version != rows.version) return changed_before_commit(*table);
-    replica::RowsRead read{rows.read_at, TRY(has_unchanged_rows(run, table, rows)), rows.deletion};
+    replica::RowsRead read = TRY(rows_read_of(run.context, run.caller, rows));
+    read.is_whole_table = !rows.read_version.empty() || TRY(has_unchanged_rows(run, table, rows));
     for (int attempt = 0;; ++attempt) {  // wait_to_retry() ends it
         replica::IngestOutcome outcome = run.context.replace_rows(table, rows.lines, read);
         if (!outcome.is_outdated) return outcome;
@@ -108,15 +113,16 @@ std::vector<store::Value> borrowed_row(const std::vector<query::OwnedValue>& row
     return values;
 }
 
-Result<DecodedRows> decode_rows(const Context& context, const record::StreamPtr& table, const std::string& lines) {
+Result<DecodedRows> decode_rows(const DecodeLines& decode, const record::StreamPtr& table, const std::string& lines) {
     DecodedRows decoded;
     if (lines.empty()) return decoded;
-    const std::optional<replica::IngestRequest> request = TRY(context.decode(table, lines));
+    const std::optional<replica::IngestRequest> request = TRY(decode(table, lines));
     if (!request) return decoded;
     const record::DecodedEvents& events = *request->events;
     const record::Schema& schema = table->schema;
     for (std::size_t row = 0; row < events.index.size(); ++row) {
         std::vector<query::OwnedValue>& values = decoded.rows.emplace_back();
+        values.reserve(schema.columns.size());
         for (std::size_t column = 0; column < schema.columns.size(); ++column)
             values.push_back(result_value(schema, events.columns, column, row));
     }
@@ -151,8 +157,8 @@ std::string same_key(const record::Stream& table, std::string_view left, std::st
     return condition;
 }
 
-void add_seen(const Run& run, std::string& seen, std::string_view key, ValueSpan row) {
-    const record::Fingerprint print = row_fingerprint(run, row);
+void add_seen(const Context& context, std::string& seen, std::string_view key, ValueSpan row) {
+    const record::Fingerprint print = row_fingerprint(context, row);
     seen += key;
     WireWriter out(seen);
     out.u64(print.hi);
@@ -205,7 +211,7 @@ Result<bool> has_seen_rows(const Run& run, const record::Stream& table, std::str
         if (const record::Fingerprint row{in.u64(), in.u64()}; row.has_key()) before.push_back(row);
     }
     const auto take = [&](const std::vector<store::Value>& row) {
-        present.push_back(row_fingerprint(run, row));
+        present.push_back(row_fingerprint(run.context, row));
         return Status();
     };
     RowTaker rows(take, [&run] { return !run.context.stopping; });
@@ -235,6 +241,15 @@ Status wait_to_retry(const Run& run, const record::Stream& table, LogIndex chang
     os::Progress never;
     (void)never.wait_for(1, std::chrono::milliseconds(now_us % (1 + std::min(2 * attempt, retry_pause_ms_max))));
     return {};
+}
+
+Result<replica::RowsRead> rows_read_of(const Context& context, const auth::Caller& caller, const HeldRows& rows) {
+    if (rows.erasure.empty()) return replica::RowsRead{rows.read_at, false, rows.deletion};
+    if (apply::ErasureRound::of(*context.catalog.snapshot()->objects).keys >= apply::waiting_keys_max)
+        return make_error(Errc::building, "nothing was deleted from ", rows.stream, ", because ",
+                          people_count(apply::waiting_keys_max),
+                          " deleted rows wait for their erasure until a flow is built: try again when it is live");
+    return replica::RowsRead{rows.read_at, false, rows.deletion, rows.erasure, caller.name};
 }
 
 replica::IngestOutcome store_if_unchanged(const Run& run, const record::StreamPtr& table, const HeldRows& rows) {

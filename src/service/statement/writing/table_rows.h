@@ -38,14 +38,18 @@ struct DecodedRows {
     query::OwnedRows rows = {};           // of the good events, with `_deleted` as their last value
     std::optional<Error> rejection = {};  // of the first other one
 };
-Result<DecodedRows> decode_rows(const Context& context, const record::StreamPtr& table, const std::string& lines);
+Result<DecodedRows> decode_rows(const DecodeLines& decode, const record::StreamPtr& table, const std::string& lines);
+inline Result<DecodedRows> decode_rows(const Context& context, const record::StreamPtr& table,
+                                       const std::string& lines) {
+    return decode_rows(context.decode, table, lines);
+}
 
 std::string packed_key(const record::Stream& table, ValueSpan row);
 std::string listed_columns(const record::Stream& table, std::string_view alias);                   // t."a", t."b"
 std::string same_key(const record::Stream& table, std::string_view left, std::string_view right);  // l."a" = r."a"
 
 // `key` comes from packed_key(). An empty `row`: the table had none with that key.
-void add_seen(const Run& run, std::string& seen, std::string_view key, ValueSpan row);
+void add_seen(const Context& context, std::string& seen, std::string_view key, ValueSpan row);
 
 // Waits until this node shows all that is committed, and returns an index that every later query includes.
 // Errors: recovering.
@@ -59,7 +63,9 @@ Result<bool> has_seen_rows(const Run& run, const record::Stream& table, std::str
 // Errors: conflict with Reason::row_changed, if the statement has tried for too long.
 Status wait_to_retry(const Run& run, const record::Stream& table, LogIndex changed, int attempt);
 
-// Stores held rows that have `seen`. The outcome has Reason::row_changed if one of those has changed.
+// Returns what the leader must know to store these rows. Errors: building, if too many keys wait for their erasure.
+Result<replica::RowsRead> rows_read_of(const Context& context, const auth::Caller& caller, const HeldRows& rows);
+// Stores held rows that have `seen` or `erasure`. The outcome has Reason::row_changed if one of those has changed.
 replica::IngestOutcome store_if_unchanged(const Run& run, const record::StreamPtr& table, const HeldRows& rows);
 
 }  // namespace weir::statement

@@ -1,6 +1,7 @@
 // Runs the edits of a table (table_edit.h): finds the table, and stores or holds the new rows.
 #include "auth/meter.h"
 #include "base/ascii.h"
+#include "base/format_rules.h"
 #include "base/reason.h"
 #include "base/utf8.h"
 #include "binder/tokens.h"
@@ -28,8 +29,8 @@ Error not_a_table(const Run& run, const TableEdit& edit, const std::string& name
     if (edit.kind != TableEdit::Kind::deletion)
         return make_error(
             Errc::unsupported, "UPDATE needs a table, and ", name,
-            " is a stream, whose events cannot be changed: send a corrected event and DELETE the old one, "
-            "or use CREATE TABLE with a PRIMARY KEY");
+            " is a stream, whose events cannot be changed: DELETE the old one with REBUILD, and then send the "
+            "corrected one. Or use CREATE TABLE with a PRIMARY KEY");
     if (!run.request.holds_edits)
         return Error{Errc::unsupported,
                      "DELETE has RETURNING only for the rows of a declared table, and without CASCADE or FORGET IDS: "
@@ -61,20 +62,11 @@ Status check_can_edit(const Run& run, const record::Stream& table) {
 // Returns the statement's text for its mark in the archive, or "" if it gets no mark. DELETE and UPDATE are marked, so
 // that an undo does not skip them to reach an older removal.
 std::string marked_statement(const Run& run, const TableEdit& edit) {
-    const auto present = run.context.catalog.snapshot();
     const bool is_update = !edit.assignments.empty();  // also ON CONFLICT DO UPDATE
-    if (!(is_update || edit.kind == TableEdit::Kind::deletion) || edit.change.selection ||
-        !apply::archive_history(*present->objects))
-        return {};
+    if (!(is_update || edit.kind == TableEdit::Kind::deletion) || edit.change.selection) return {};
     const Request& request = run.request;
-    std::string text = sql::without_literals(request.logged_text.empty() ? request.text : request.logged_text);
-    if (is_update && !text.starts_with("UPDATE ")) {  // the archive recognises an update by this prefix
-        constexpr std::size_t verb_bytes = 6;
-        text = same_text(text.substr(0, verb_bytes + 1), "UPDATE ")
-                   ? "UPDATE" + text.substr(verb_bytes)
-                   : concat("UPDATE ", sql::quoted_if_needed(edit.change.name), " -- ", text);
-    }
-    return std::string(cut_utf8(text, marked_bytes_max));
+    return marked_change(run.context, request.logged_text.empty() ? request.text : request.logged_text,
+                         edit.change.name, is_update);
 }
 
 // An edit without rows sends no request that could carry its mark. It has succeeded even if the mark fails.
@@ -100,6 +92,23 @@ Result<EditedRows> compute_guarded_edit(const Run& run, const TableEdit& edit, c
     return edited;
 }
 
+// Decides what becomes of the history of the rows that an edit deletes.
+Status decide_history(const Run& run, const TableEdit& edit, EditedRows& edited) {
+    HeldRows& rows = edited.rows;
+    if (rows.count == 0 || (edit.kind != TableEdit::Kind::deletion && !edited.has_old_keys)) return {};
+    const std::string erasure = erasure_by(run.context, sql::without_literals(run.request.text));
+    if (erasure.empty() && !edit.keeps_history && !edited.has_old_keys)
+        edited.warnings.emplace_back(WarningCode::kept_rows,
+                                     "this DELETE erases no history until the data format is 11. To erase it now, use "
+                                     "DELETE ... CASCADE, outside a transaction and without RETURNING");
+    rows.keeps_history = edit.keeps_history && !erasure.empty();
+    if (!edit.keeps_history) rows.erasure = erasure;
+    const HeldRows* const earlier = run.request.earlier;
+    if (earlier == nullptr || (edit.keeps_history ? earlier->erasure.empty() : !earlier->keeps_history)) return {};
+    return make_error(Errc::unsupported, "one transaction cannot delete from ", rows.stream,
+                      " both with and without KEEP HISTORY, so nothing was changed: COMMIT in between");
+}
+
 Result<query::QuerySummary> store_edit(const Run& run, const TableEdit& edit, query::QueryLog::Running& listed) {
     if (!run.context.replace_rows) return Error{Errc::unsupported, "this server has no UPDATE"};
     const Request& request = run.request;
@@ -110,6 +119,7 @@ Result<query::QuerySummary> store_edit(const Run& run, const TableEdit& edit, qu
         EditedRows edited = TRY(compute_guarded_edit(run, edit, table, read_at, listed));
         HeldRows& rows = edited.rows;
         rows.deletion = marked_statement(run, edit);
+        TRY(decide_history(run, edit, edited));
         query::QuerySummary summary{
             .applied_index = read_at, .rows = rows.count, .warnings = std::move(edited.warnings)};
         if (listed.is_cancelled() || !run.sink.wanted()) return Error{Errc::cancelled, "the statement was cancelled"};
@@ -122,8 +132,8 @@ Result<query::QuerySummary> store_edit(const Run& run, const TableEdit& edit, qu
         if (request.held != nullptr) request.held->returned = std::move(rows.returned);
         if (summary.rows == 0) return summary;
         const std::size_t bytes = rows.lines.size();
-        replica::IngestOutcome outcome =
-            run.context.replace_rows(edited.table, std::move(rows.lines), {read_at, false, rows.deletion});
+        replica::RowsRead read = TRY(rows_read_of(run.context, run.caller, rows));
+        replica::IngestOutcome outcome = run.context.replace_rows(edited.table, std::move(rows.lines), std::move(read));
         if (outcome.is_outdated) {
             TRY(wait_to_retry(run, *edited.table, outcome.applied_index, attempt));
             continue;
@@ -163,6 +173,23 @@ Outcome run_listed_edit(const Run& run, const TableEdit& edit) {
 
 }  // namespace
 
+std::string marked_change(const Context& context, const std::string& text, const std::string& table, bool is_update) {
+    if (!apply::archive_history(*context.catalog.snapshot()->objects)) return {};
+    std::string mark = sql::without_literals(text);
+    if (is_update && !mark.starts_with("UPDATE ")) {  // the archive recognises an update by this prefix
+        constexpr std::size_t verb_bytes = 6;
+        mark = same_text(mark.substr(0, verb_bytes + 1), "UPDATE ")
+                   ? "UPDATE" + mark.substr(verb_bytes)
+                   : concat("UPDATE ", sql::quoted_if_needed(table), " -- ", mark);
+    }
+    return std::string(cut_utf8(mark, marked_bytes_max));
+}
+
+std::string erasure_by(const Context& context, std::string_view logged_text) {
+    if (context.catalog.snapshot()->format < since::erasure_rounds) return {};
+    return std::string(cut_utf8(logged_text, marked_bytes_max));
+}
+
 Outcome merge_into_table(const Run& run, const sql::Insert& insert, std::string proposed,
                          query::QueryLog::Running& listed) {
     const sql::OnConflict clause = insert.on_conflict.value_or(sql::OnConflict());
@@ -178,7 +205,8 @@ Outcome perform(const Run& run, const sql::Update& update) {
 
 Outcome delete_table_rows(const Run& run, const sql::DeleteRows& deletion) {
     TRY(begin_reading(run));
-    const TableEdit edit{TableEdit::Kind::deletion, deletion};
+    const TableEdit edit{
+        .kind = TableEdit::Kind::deletion, .change = deletion, .keeps_history = deletion.keeps_history};
     if (deletion.cascade || deletion.forgets_ids || deletion.rebuilds) return not_a_table(run, edit, deletion.name);
     TRY(edited_table(run, edit));
     Warnings refusals;
@@ -186,11 +214,6 @@ Outcome delete_table_rows(const Run& run, const sql::DeleteRows& deletion) {
     Outcome outcome =
         with_result(run, deletion, "deleted", [&edit](const Run& writing) { return run_listed_edit(writing, edit); });
     if (outcome.summary) add_all(outcome.summary.value().warnings, refusals);
-    if (outcome.summary && outcome.summary.value().rows > 0 && !deletion.keeps_history)
-        outcome.summary.value().warnings.emplace_back(
-            WarningCode::kept_rows,
-            "this DELETE erases no history: the table's earlier changes still have the rows. To erase those, use "
-            "DELETE ... CASCADE, outside a transaction and without RETURNING");
     return outcome;
 }
 

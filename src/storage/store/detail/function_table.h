@@ -6,6 +6,7 @@
 #include "store/functions.h"
 
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <span>
 #include <string>
@@ -33,6 +34,7 @@ struct SourceRegistry;
 // The user data of the aggregates of queries. They spill where the sources do, and leave their errors there.
 struct AggregateContext : ValueWarnings {
     SourceRegistry* registry = nullptr;
+    std::map<std::int64_t, bool> spells_as_text = {};  // by the column of weir_one_spelling()
 };
 
 struct ScalarFunction {
@@ -94,6 +96,7 @@ Status register_byte_functions(sqlite3* db);
 Status register_hll_functions(sqlite3* db);  // the scalar ones
 Status register_canonical_forms(sqlite3* db, ValueWarnings* warnings);
 Status register_json_predicates(sqlite3* db);
+Status register_one_spelling(sqlite3* db, AggregateContext* shared);
 Status register_later_string_functions(sqlite3* db);
 Status register_to_char(sqlite3* db, ValueWarnings* warnings);
 Status register_rounded_math(sqlite3* db);        // for stored expressions

@@ -315,8 +315,12 @@ class MirrorPlanner {
         const adapters::MirrorForm& form = pair.source.mirrored;
         if (own.declared_type() != pair.type) return false;
         if (own.integer_bits != 0 && (form.integer_bits == 0 || form.integer_bits > own.integer_bits)) return true;
+        return has_other_zone(pair);
+    }
+
+    bool has_other_zone(const Pair& pair) const {
         return pair.old != nullptr && pair.old->type_id != 0 && pair.old->type_id != pair.source.type_id &&
-               own.is_local != form.is_local && options_.created_in >= since::local_timestamps;
+               pair.own->is_local != pair.source.mirrored.is_local && options_.created_in >= since::local_timestamps;
     }
 
     Status follow_type(Pair& pair) {
@@ -324,6 +328,11 @@ class MirrorPlanner {
         const record::Column& own = *pair.own;
         const bool retypes = (pair.has_new_type && own.declared_type() != pair.type) ||
                              (changes_key_ && pair.source.is_key && own.loses_digits());
+        if (!options_.retypes && !options_.obstacle.empty() && has_other_zone(pair))
+            return blocked_migration(
+                table_,
+                concat("column ", pair.source.name, " of ", now_.name, " now needs the type ", declared_type(pair)),
+                options_.obstacle);
         if (!retypes && !pair.is_replaced && options_.retypes && has_other_range_or_zone(pair))
             pair.change = Pair::Change::convert;
         if ((!retypes && !pair.is_replaced) || (is_key(&own) && !changes_key_)) return {};

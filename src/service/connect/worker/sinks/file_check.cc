@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "base/limits.h"
 #include "base/text.h"
+#include "connect/file_limits.h"
 #include "connect/worker/job.h"
 #include "connect/worker/sinks/comparison.h"
 #include "definitions/tables.h"
@@ -120,7 +121,7 @@ class FileCheck {
             const bool is_own =
                 range ? is_of_stream(range->stream()) : is_repair || name.find(resent) != std::string_view::npos;
             if (is_own && !is_new && file.path.ends_with(extension)) files_.push_back({file, std::move(range)});
-            if (files_.size() <= checked_files_max) return {};
+            if (files_.size() <= file_limit(checked_files_max)) return {};
             return make_error(Errc::too_large, "the target has more than ", people_count(checked_files_max), " files");
         }));
         std::ranges::sort(files_, std::greater(), &ListedFile::until);

@@ -64,13 +64,16 @@ class RowReader {
     virtual Result<adapters::Position> past_entry(const adapters::Position& position, LogIndex /*entry*/) {
         return position;
     }
+    // For a view, returns the last entry whose KEEP has removed rows that are held for sinks, or 0.
+    // Errors: unsupported (some were too many to hold).
+    virtual Result<std::int64_t> last_held_entry() { return 0; }
     virtual std::string cursor_after(std::size_t row) const = 0;  // of the last read
 };
 
 class ViewReader : public RowReader {
   public:
     // The rows of these keys as they are now; a missing one as a deletion. Takes keys off `keys` until `out` is full.
-    // Leaves out the rows before the sink's start, and those that KEEP has removed.
+    // Leaves out the rows before the sink's start, and those that KEEP has removed and that are no longer held.
     virtual Status read_changed(std::vector<std::string>& keys, std::size_t rows_max, std::size_t bytes_max,
                                 Rows& out) = 0;
     virtual void skip_to(const std::string& cursor) = 0;  // after seek(): read() goes on behind this row

@@ -294,6 +294,7 @@ class SinkRun {
             const bool is_one_message = repeated > 0 && !traits_.collects_files;
             const std::size_t bytes_max = TRY(batch_bytes());
             reader_->stop_at(progress_.until);
+            const std::int64_t held_entry = TRY(reader_->last_held_entry());
             TRY(reader_->read(rows_max, is_one_message ? SIZE_MAX : bytes_max, rows_));
             if (!rows_.rows.empty() && TRY(leave_circle())) {
                 TRY(reader_->seek(position_));
@@ -311,6 +312,7 @@ class SinkRun {
                 TRY(log_range(std::max(position_.passed + std::ssize(rows_.rows), rows_.end.passed)));
             TRY(write());
             TRY(pass_gaps());
+            if (rows_.is_last) held_entry_ = held_entry;
             use_up_skip();
             const bool is_collecting = traits_.collects_files && position_ != progress_.position;
             const bool verifies = TRY(is_to_verify());
@@ -558,6 +560,7 @@ class SinkRun {
     Status settle() {
         if (is_uncommitted_) return job_.report();
         progress_.position = position_;
+        progress_.held_entry = std::max(progress_.held_entry, held_entry_);
         TRY(note_offsets_if_due());
         TRY(target_->maintain());
         TRY(save_known_columns());
@@ -573,6 +576,7 @@ class SinkRun {
     // Views and tables. The feed of changed keys can have gaps, and each of those begins a pass.
     Error follow(ViewReader& view) {
         pass_.shape = shape();
+        TRY(view.last_held_entry());
         const std::optional<Pass> last = Pass::parse(TRY(job_.ask(message::LastPass{})));
         // The notes of the last run may be of a transaction that it did not commit.
         if (last && !is_atomic(view) && last->shape == pass_.shape && has_all_of(*last)) {
@@ -706,6 +710,11 @@ class SinkRun {
             } else {
                 progress_.lag = 0;
                 TRY(settle());
+            }
+            if (const std::int64_t entry = std::min(changed.entry, TRY(view.last_held_entry()));
+                entry > progress_.held_entry) {
+                progress_.held_entry = entry;
+                TRY(job_.save_progress());
             }
             rows_.clear();
             TRY(job_.hold(0));
@@ -1031,6 +1040,7 @@ class SinkRun {
     std::int64_t range_day_ = 0;                  // the day on which those events arrived; see cut_at_midnight()
     std::uint64_t refills_through_ = 0;           // the last mirrored entry, if the topic lacks those records
     Pass pass_;
+    std::int64_t held_entry_ = 0;   // for Progress, once the files are committed
     bool is_reading_pass_ = false;  // rows_ are the next ones of the pass
     bool has_met_failure_ = false;  // and goes on from there
     bool is_uncommitted_ = false;   // position_ is within Target::atomically()

@@ -10,6 +10,7 @@
 #include "connect/worker/job.h"
 #include "record/stream.h"
 #include "sql/alter_columns.h"
+#include "sql/origin.h"
 #include "sql/row_plan.h"
 
 #include <algorithm>
@@ -82,6 +83,20 @@ inline void use_sink_names(Job& job, const record::Stream& stream, std::span<ada
     job.progress.named_in = job.format;
 }
 
+// Marks the times without a zone. A flow from the PostgreSQL port names them in its origin. The event time is always
+// an instant, and so is every time in the targets of older sinks.
+inline void mark_local_times(const Job& job, const record::Stream& stream, std::string_view origin_text,
+                             std::span<adapters::Column> columns) {
+    const sql::Origin origin = sql::Origin::of(origin_text);
+    for (std::size_t c = 0; c < std::min(columns.size(), stream.schema.columns.size()); c++) {
+        const record::Column& own = stream.schema.columns[c];
+        columns[c].is_local = job.definition.created_in >= since::local_timestamps &&
+                              columns[c].type == adapters::Type::timestamp &&
+                              static_cast<int>(c) != stream.schema.event_time &&
+                              (own.is_local || origin.type_of(own.name) == sql::OriginType::timestamp);
+    }
+}
+
 // The name and the declared type of each of a relation's first columns.
 using DeclaredTypes = std::vector<std::pair<std::string, std::string>>;
 
@@ -95,7 +110,7 @@ inline Status check_column_types(Job& job, const adapters::Traits& traits, const
     const bool retypes = traits.retypes_keyed && job.definition.is_keyed;
     std::map<std::string, std::string> types = is_resumed ? decltype(types)() : progress.types;
     for (std::size_t c = 0; c < std::min(columns.size(), declared.size()); c++) {
-        const auto& [name, type] = declared[c];
+        const std::string &name = declared[c].first, type = declared[c].second + (columns[c].is_local ? " LOCAL" : "");
         std::string& written = types.try_emplace(columns[c].name, type).first->second;
         const auto earlier = progress.types.find(columns[c].name);
         if (retypes && earlier != progress.types.end() && earlier->second != type) columns[c].new_type = type;

@@ -122,9 +122,11 @@ class StreamReader final : public RowReader {
         TRY(check_lossless_stream(job_.definition, stream_.get()));
         events_ = TRY(query::EventReader::open(*job_.disk, job_.shard_dir));
         const record::Schema& schema = stream_->schema;
+        std::string origin;
         if (stream_->is_derived) {
             const sql::CreateStream create = TRY(sql::parse_as<sql::CreateStream>(stream_->statement));
             is_of_changes_ = create.query && create.query->is_changes;
+            origin = create.origin;
         }
         for (const record::Column& column : schema.columns) {
             adapters::Column& added = relation_.columns.emplace_back(
@@ -139,6 +141,7 @@ class StreamReader final : public RowReader {
             added.further_paths = column.further_paths;
         }
         use_sink_names(job_, *stream_, relation_.columns);
+        mark_local_times(job_, *stream_, origin, relation_.columns);
         for (const std::string& name : job_.definition.said.key) {
             const auto column = std::ranges::find(relation_.columns, name, &adapters::Column::name);
             if (column == relation_.columns.end())

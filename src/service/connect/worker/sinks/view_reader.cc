@@ -10,8 +10,9 @@
 #include "connect/worker/sinks/held_result.h"
 #include "connect/worker/sinks/readers.h"
 #include "connect/worker/sinks/sink_columns.h"
+#include "definitions/stored_stream.h"
+#include "definitions/table_key.h"
 #include "definitions/tables.h"
-#include "planner/table_key.h"
 #include "query/events.h"
 #include "query/view_rows.h"
 #include "record/exact_number.h"
@@ -96,7 +97,10 @@ class ShardViewReader final : public ViewReader {
             if (!first_ms && last_ms) first_ms = *last_ms + 1;
         }
         std::string first = first_ms ? key_before(*first_ms) : "";
-        if (job_.progress.start) first = from_hex(job_.progress.start->cursor).value_or("");
+        if (job_.progress.start)
+            first = from_hex(job_.progress.start->cursor).value_or("");
+        else
+            job_.progress.held_entry = TRY(of_held_rows("lost_entry")).value_or(0);
         return adapters::Position{to_hex(std::max(first, TRY(last_removed_key())))};
     }
 
@@ -113,13 +117,12 @@ class ShardViewReader final : public ViewReader {
         const std::string from = after_;
         TRY(read_page(rows_max, bytes_max, out));
         // Asked afterwards, so that no removal can come between the answer and the page.
-        if (TRY(last_removed_key()) <= from) return {};
-        return with_reason(
-            Reason::position_lost,
-            make_error(Errc::unsupported,
-                       "KEEP has removed windows before the sink could write them. To go on with what the view "
-                       "still has: RESUME SINK ",
-                       job_.definition.said.name, " FROM BEGINNING"));
+        return TRY(last_removed_key()) <= from ? Status() : missed_rows();
+    }
+
+    Result<std::int64_t> last_held_entry() override {
+        if (TRY(of_held_rows("lost_entry")).value_or(0) > job_.progress.held_entry) return missed_rows();
+        return TRY(of_held_rows("iif(rows > 0, last_entry, 0)")).value_or(0);
     }
 
     std::string cursor_after(std::size_t row) const override { return to_hex(keys_.at(row)); }
@@ -147,16 +150,11 @@ class ShardViewReader final : public ViewReader {
         return {};
     }
 
-    // What is older than every row and every open window was removed by KEEP, unless a DELETE has removed it.
     Result<std::int64_t> kept_before_ms() override {
         const std::int64_t first_ms = first_.empty() ? INT64_MIN : stream::row_window_start(first_).value_or(0) + 1;
         if (!has_keep_) return first_ms;
-        if (bucket_part_)
-            return TRY(window_of("SELECT kept_from FROM main._row_views WHERE view = ?1")).value_or(INT64_MIN);
-        const auto of_rows = TRY(window_of("SELECT min(_k) FROM " + table()));
-        const auto of_state = TRY(window_of("SELECT min(window_start) FROM main._windows WHERE view = ?1"));
-        return std::max(first_ms,
-                        std::min({of_rows.value_or(INT64_MAX), of_state.value_or(INT64_MAX), TRY(keep_reach_ms())}));
+        const std::int64_t removed_ms = TRY(removed_before_ms());
+        return std::max(first_ms, std::min(removed_ms, TRY(of_held_rows("max(first, released)")).value_or(INT64_MAX)));
     }
 
     bool is_refreshed() const override { return is_refreshed_; }
@@ -171,6 +169,28 @@ class ShardViewReader final : public ViewReader {
     }
 
   private:
+    Error missed_rows() const {
+        return with_reason(Reason::position_lost,
+                           make_error(Errc::unsupported,
+                                      "KEEP has removed windows that could not be held until the sink had written "
+                                      "them. To go on with what the view still has: RESUME SINK ",
+                                      job_.definition.said.name, " FROM BEGINNING"));
+    }
+
+    Result<std::optional<std::int64_t>> of_held_rows(const char* number) {
+        if (!has_keep_) return std::optional<std::int64_t>();
+        return window_of(concat("SELECT ", number, " FROM main._held_rows WHERE view = ?1"));
+    }
+
+    // What is older than every row and every open window was removed by KEEP, unless a DELETE has removed it.
+    Result<std::int64_t> removed_before_ms() {
+        if (bucket_part_)
+            return TRY(window_of("SELECT kept_from FROM main._row_views WHERE view = ?1")).value_or(INT64_MIN);
+        const auto of_rows = TRY(window_of("SELECT min(_k) FROM " + table()));
+        const auto of_state = TRY(window_of("SELECT min(window_start) FROM main._windows WHERE view = ?1"));
+        return std::min({of_rows.value_or(INT64_MAX), of_state.value_or(INT64_MAX), TRY(keep_reach_ms())});
+    }
+
     // Returns the start of the first window that KEEP cannot have removed. INT64_MAX: no DELETE has reached the view.
     Result<std::int64_t> keep_reach_ms() {
         if (!TRY(window_of("SELECT 0 FROM main._erased_rows WHERE view = ?1"))) return INT64_MAX;
@@ -244,6 +264,8 @@ class ShardViewReader final : public ViewReader {
             while (sql::is_staging_name(relation_.columns.back().name) && relation_.columns.size() > 1)
                 relation_.columns.pop_back();
             use_sink_names(job_, *table_, relation_.columns);
+            mark_local_times(job_, *table_, TRY(apply::stored_stream(table_->name, table_->statement)).origin,
+                             relation_.columns);
             if (reads_columns_ && !replaces_files_) TRY(check_column_types(job_, traits_, *table_, relation_.columns));
             relation_.key.assign(table_->primary_key.begin(), table_->primary_key.end());
             return is_keyed_ ? Status() : Error{Errc::unsupported, "a table cannot be written to files"};
@@ -255,7 +277,9 @@ class ShardViewReader final : public ViewReader {
         const sql::CreateView view = TRY(sql::stored_view(statement));
         if (!std::ranges::equal(view.items, shape_.columns, {}, &sql::ViewItem::name, &query::QueryColumn::name))
             return Error{Errc::recovering, "the view was altered"};
-        use_sink_names(job_, numbered_columns(view), relation_.columns);
+        const record::Stream numbered = numbered_columns(view);
+        use_sink_names(job_, numbered, relation_.columns);
+        mark_local_times(job_, numbered, view.origin, relation_.columns);
         DeclaredTypes declared;
         for (const query::QueryColumn& column : shape_.columns)
             declared.emplace_back(column.name, column.type);
@@ -264,7 +288,7 @@ class ShardViewReader final : public ViewReader {
         const bool has_files = !is_keyed_ || replaces_files_;
         if (const Status fits = has_files ? check_view_for_files(view, replaces_files_) : Status(); !fits)
             return Error{Errc::unsupported, fits.error().detail};
-        has_keep_ = view.keep_ms >= 0;
+        shape_.has_held_rows = has_keep_ = view.keep_ms >= 0;
         keep_span_ms_ = view.keep_ms + view.window.size * (view.window.in_months ? longest_month_ms : 1) +
                         (view.window.zone.empty() ? 0 : clock_change_ms);
         is_refreshed_ = view.is_refreshed();

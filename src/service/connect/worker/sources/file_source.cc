@@ -8,6 +8,7 @@
 #include "adapters/record_lines.h"
 #include "base/reason.h"
 #include "binder/tokens.h"
+#include "connect/file_limits.h"
 #include "connect/follow/file_names.h"
 #include "connect/worker/job.h"
 #include "connect/worker/sources/own_files.h"
@@ -137,7 +138,7 @@ class FileSource {
 
     // A file that cannot be opened must not hold up the others. It is tried again, less and less often.
     Status put_off(const StoredFile& file, const Error& why) {
-        if (unread_.size() >= files_remembered_max) return why;
+        if (unread_.size() >= file_limit(files_remembered_max)) return why;
         Unread& unread = unread_[file.path];
         if (unread.version != file.version) unread = {file.version, now_ms()};
         const bool is_first = unread.retry_at_ms == 0;
@@ -149,7 +150,7 @@ class FileSource {
 
     // Returns true once, when a file has stayed unread for `patience_ms`.
     bool is_due_for_report(const std::string& path, std::int64_t patience_ms = 0) {
-        if (unread_.size() >= files_remembered_max) return false;
+        if (unread_.size() >= file_limit(files_remembered_max)) return false;
         Unread& unread = unread_.try_emplace(path, Unread{"", now_ms()}).first->second;
         return now_ms() - unread.since_ms >= patience_ms && !std::exchange(unread.is_reported, true);
     }
@@ -230,7 +231,7 @@ class FileSource {
             unread_.erase(file.path);
         }
         move_forgotten_time(present, oldest_unread_ms);
-        if (remembered() + waiting_.size() > files_remembered_max) TRY(forget_all_but(std::move(present)));
+        if (remembered() + waiting_.size() > file_limit(files_remembered_max)) TRY(forget_all_but(std::move(present)));
         if (progress_.file.empty()) return {};
         if (begun && begun->version == progress_.version) return read(*begun);
         if (const std::string name = hash(progress_.file, name_digits); !lists_[list_of(name)].contains(name)) {
@@ -249,9 +250,9 @@ class FileSource {
         for (auto& [list, files] : lists_)
             if (std::erase_if(files, [&present](const auto& item) { return !present.contains(item.first); }) > 0)
                 TRY(save_list(list));
-        while (remembered() + waiting_.size() > files_remembered_max && waiting_.size() > 1)
+        while (remembered() + waiting_.size() > file_limit(files_remembered_max) && waiting_.size() > 1)
             waiting_.erase(std::prev(waiting_.end()));
-        if (remembered() + waiting_.size() <= files_remembered_max) return {};
+        if (remembered() + waiting_.size() <= file_limit(files_remembered_max)) return {};
         return make_error(
             Errc::unsupported,
             "the source has read 100,000 files that are still there, and cannot remember more. Move or delete "

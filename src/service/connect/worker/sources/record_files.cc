@@ -4,6 +4,7 @@
 #include "base/encodings.h"
 #include "base/text.h"
 #include "base/wire.h"
+#include "connect/file_limits.h"
 #include "connect/follow/file_names.h"
 #include "record/time.h"
 
@@ -78,7 +79,7 @@ void RecordFiles::list(const adapters::StoredFile& file, State state) {
         has_changed_ |= days_.insert(day).second;
     std::optional<adapters::RangeName> range = adapters::RangeName::of_path(file.path);
     if (!range) return;
-    if (files_.size() < record_files_max) {
+    if (files_.size() < file_limit(record_files_max)) {
         files_.emplace(file.path, Known{file, std::move(*range), state});
         has_changed_ = true;
     } else {
@@ -118,7 +119,7 @@ std::vector<std::pair<std::string, std::string>> RecordFiles::find_missing() con
 }
 
 Status RecordFiles::end_listing() {
-    const bool needs_room = files_.size() > record_files_max / 2;
+    const bool needs_room = files_.size() > file_limit(record_files_max) / 2;
     for (auto at = files_.begin(); at != files_.end();) {
         const bool stays =
             std::exchange(at->second.is_listed, false) || (at->second.state == State::loaded && !needs_room);
@@ -205,7 +206,7 @@ Status RecordFiles::compare(const adapters::StoredFile& file) {
     std::vector<record::Fingerprint> lines;
     bool has_more = false;
     Status read = read_lines(own, [&](const record::Fingerprint& line) {
-        has_more = lines.size() == compared_lines_max;
+        has_more = lines.size() == file_limit(compared_lines_max);
         if (!has_more) lines.push_back(line);
     });
     if (!read && read.error().code != Errc::corrupt) return read;  // the load reports a damaged file

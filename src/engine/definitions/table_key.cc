@@ -1,4 +1,4 @@
-#include "planner/table_key.h"
+#include "definitions/table_key.h"
 
 #include "base/number_text.h"
 #include "stream/row_values.h"
