@@ -10,7 +10,7 @@
 # Exit code 1: a part failed, or missed a target of its own.
 set -u -o pipefail
 here=$(cd "$(dirname "$0")" && pwd)
-parts=(ingest latency search failover kafka queries tpch peers_1 peers_3 flows tables tls formats connectors)
+parts=(ingest latency search failover kafka queries tpch corners peers_1 peers_3 flows tables tls formats connectors)
 repeated=(ingest latency search kafka queries tpch peers_1 peers_3 tls connectors)
 
 quick=
@@ -51,8 +51,12 @@ print(", ".join(f"{name} {result[name]:,}" for name in sys.argv[1].split(",")))'
 
 part_ingest() { run "$here/ingest.py" sustained "$weir" --events "$(size 10000000 100000)"; }
 part_search() { run "$here/search.py" "$weir" --lines "$(size 10000000 200000)"; }
-part_kafka() { run env SIZES="events 250" "$here/kafka.sh" $quick "$weir"; }
+part_kafka() {
+    run env SIZES="events 250" "$here/kafka.sh" $quick "$weir"
+    run "$here/producers.py" "$weir" --events "$(size 20000000 40000)"
+}
 part_queries() { run "$here/queries.py" "$weir" --events "$(size 5000000 10000)" --runs "$(size 3 1)"; }
+part_corners() { run "$here/corners.py" "$weir" --rows "$(size 1000000 2000)" --seed "$RANDOM"; }
 part_tpch() { run "$here/tpch.py" "$weir" --scale "$(size 1 0.002)" --runs "$(size 3 1)"; }
 part_peers_1() { run "$here/peers.sh" $quick --nodes 1 "$weir"; }
 part_peers_3() { run "$here/peers.sh" $quick --nodes 3 "$weir"; }

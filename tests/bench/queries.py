@@ -153,7 +153,8 @@ def expression_questions() -> Questions:
     return {
         "expression: product": ("SELECT status, sum(bytes * duration_ms) FROM access GROUP BY 1", ""),
         "expression: ratio": ("SELECT method, avg(bytes * 1.0 / (duration_ms + 1)) FROM access GROUP BY 1", ""),
-        "expression: ten sums": ("SELECT " + ", ".join(f"sum(bytes + {i})" for i in range(10)) + " FROM access", ""),
+        "expression: ten sums": ("SELECT " + ", ".join(f"sum(bytes % {i + 2})" for i in range(10)) + " FROM access",
+                                 ""),
         "expression: length": ("SELECT status, avg(length(path)), max(length(event_id)) FROM access GROUP BY 1", ""),
         "expression: key": ("SELECT (bytes + duration_ms) % 100, count(*) FROM access GROUP BY 1", ""),
         "expression: filter": ("SELECT count(*) FROM access WHERE bytes > duration_ms * 500 OR status = 404", ""),
