@@ -332,7 +332,8 @@ test("a view shows the planner's warnings above its rows", async () => {
   await own.sql("CREATE MATERIALIZED VIEW by_uid AS SELECT uid, count(*) AS n FROM raw GROUP BY uid");
   await own.sql("CREATE MATERIALIZED VIEW named AS SELECT u.name FROM by_uid v JOIN users u ON u.id = v.uid SEMANTICS 6");
   const page = await tab(`${own.url}/v/named`);
-  await page.getByText("the number 7 does not match '7'").waitFor();
+  await page.getByText(/^Warning: the join on id.* the number 7 does not match '7'/).waitFor();
+  await page.getByText(/^These rows are incomplete\..* the number 7 does not match '7'/).waitFor();
   noFaults(page);
   await page.context().close();
 });
