@@ -256,10 +256,12 @@ test("the dialog for a mail server writes a command and a URL that work together
   await page.getByRole("button", { name: "Add connection" }).click();
   await field("System").selectOption("Mail server");
   await field("Server").fill("127.0.0.1");
-  await field("Port").selectOption({ label: "465 (TLS)" });
-  await field("User").fill("weir@example.com");
   await field("From").fill("weir@example.com");
   await field("To").fill("ann@example.com, r&d@example.com");
+  await field("TLS").selectOption("false");
+  await page.getByText(/^smtp:.*&tls=false$/).waitFor();
+  await field("Port").selectOption({ label: "465 (TLS)" });
+  await field("User").fill("weir@example.com");
   const url = "smtps://weir%40example.com:PASSWORD@127.0.0.1:465?from=weir@example.com&to=ann@example.com,r%26d@example.com";
   await page.getByText(url, { exact: true }).waitFor();
   await looks(page, "mail-server");

@@ -38,7 +38,7 @@ constexpr std::array<Scheme, 20> schemes{{
     {"clickhouse", Kind::clickhouse, "tls"},
     {"iceberg+http", Kind::iceberg, catalog_options},
     {"iceberg+https", Kind::iceberg, catalog_options},
-    {"smtp", Kind::smtp, "from,to,helo"},
+    {"smtp", Kind::smtp, "from,to,helo,tls"},
     {"smtps", Kind::smtp, "from,to,helo"},
     {"mqtt", Kind::mqtt, "version"},
     {"mqtts", Kind::mqtt, "version"},
@@ -100,7 +100,15 @@ Status check_mail_url(const Url& url) {
     const std::string greeting = url.option("helo");
     if (!greeting.empty() && !is_mail_address("a@" + greeting))
         return bad_url("needs a host name after helo, such as helo=weir.example.com");
-    if (std::ranges::count(url.query, '&') > (greeting.empty() ? 1 : 2))
+    const std::string tls = url.option("tls");
+    if (!tls.empty() && tls != "true") {
+        if (tls != "unverified" && tls != "false") return bad_url("can have tls=true, tls=unverified or tls=false");
+        if (!url.user.empty())
+            return bad_url(concat("cannot have both a user and tls=", tls,
+                                  ", because a login is sent only over TLS with a trusted certificate. Remove tls, and "
+                                  "give the connection the server's CA certificate if that is not a public one"));
+    }
+    if (std::ranges::count(url.query, '&') > 1 + (greeting.empty() ? 0 : 1) + (tls.empty() ? 0 : 1))
         return bad_url("can have from and to only once; put commas between the recipients");
     return {};
 }
@@ -325,6 +333,7 @@ bool Connection::rules_out_tls() const {
         case Kind::postgresql:
             return parts.option("sslmode") == "disable";
         case Kind::mysql:
+        case Kind::smtp:
             return parts.option("tls") == "false";
         case Kind::clickhouse:
             return parts.option("tls") != "true";
@@ -340,7 +349,6 @@ bool Connection::rules_out_tls() const {
             return true;
         case Kind::mongodb:
         case Kind::kafka:
-        case Kind::smtp:
         case Kind::mqtt:
             return false;  // certificates to trust switch TLS on
     }

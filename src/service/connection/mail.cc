@@ -7,6 +7,7 @@
 #include "base/utf8.h"
 #include "connection/detail/curl.h"
 #include "connection/request.h"
+#include "os/address.h"
 #include "os/clock.h"
 #include "record/time_math.h"
 
@@ -48,11 +49,30 @@ std::string encoded_mail_body(std::string_view body) {
     return lines;
 }
 
+// Whether the URL can ask for less than verified TLS.
+bool is_mail_relay(const Connection& to) {
+    return to.parts.user.empty() && to.parts.scheme == "smtp";
+}
+
+enum class MailTls : std::uint8_t { off, if_offered, unverified, verified };
+
+MailTls tls_of_mail(const Connection& to) {
+    if (!is_mail_relay(to)) return MailTls::verified;
+    const std::string chosen = to.parts.option("tls");
+    if (chosen == "false") return MailTls::off;
+    if (chosen == "unverified") return MailTls::unverified;
+    const Result<os::HostPort> server = server_in(to.parts.hosts, 25);
+    const bool is_local = server && os::is_loopback(server.value().host);
+    return is_local && chosen.empty() && to.ca_file.empty() ? MailTls::if_offered : MailTls::verified;
+}
+
 void set_mail_security(CurlOptions& options, const Connection& to, const std::string& token) {
     const bool has_login = !to.parts.user.empty();
-    const bool verifies = has_login || to.parts.scheme == "smtps" || !to.ca_file.empty();
+    const MailTls tls = tls_of_mail(to);
+    const bool verifies = tls == MailTls::verified;
+    const curl_usessl when = tls == MailTls::if_offered ? CURLUSESSL_TRY : CURLUSESSL_ALL;
     options.set(CURLOPT_PROXY, "");
-    options.set(CURLOPT_USE_SSL, static_cast<long>(verifies ? CURLUSESSL_ALL : CURLUSESSL_TRY));
+    options.set(CURLOPT_USE_SSL, static_cast<long>(tls == MailTls::off ? CURLUSESSL_NONE : when));
     options.set(CURLOPT_SSL_VERIFYPEER, verifies ? 1L : 0L);
     options.set(CURLOPT_SSL_VERIFYHOST, verifies ? 2L : 0L);
     options.trust(to.ca_file);
@@ -184,11 +204,16 @@ struct MailSender::Exchange {
             if (last.code / 100 != 4) refusal = MailRefusal::login;
             return make_error(Errc::io, server, " refused the login: ", shown(last));
         }
-        if (code == CURLE_USE_SSL_FAILED)
-            return make_error(Errc::io, server, " does not start TLS, which a login or a ca_file requires: ", detail);
+        const bool is_relay = is_mail_relay(sender.connection_);
+        if (code == CURLE_USE_SSL_FAILED || (code == CURLE_SSL_CONNECT_ERROR && is_relay))
+            return make_error(Errc::io, server, " does not start TLS (", detail, "), so ",
+                              is_relay ? "the mail would travel in clear text. Switch TLS on there, or write "
+                                         "&tls=false in the URL if you trust the network"
+                                       : "the login would travel in clear text. Use a port with TLS, such as 587");
         if (code == CURLE_PEER_FAILED_VERIFICATION)
             return make_error(Errc::io, "the certificate of ", server, " is not trusted; check ",
-                              sender.connection_.is_requested() ? "the connection's CA certificate" : "ca_file", ": ",
+                              sender.connection_.is_requested() ? "the connection's CA certificate" : "ca_file",
+                              is_relay ? ", or write &tls=unverified in the URL if you trust the network: " : ": ",
                               detail);
         if (last.code < 400) return make_error(Errc::io, "the connection to ", server, " failed: ", detail);
         if (is_permanent && command == Command::data) refusal = MailRefusal::content;

@@ -1,8 +1,9 @@
 // Plain-text mail (RFC 5322), sent by SMTP through libcurl. The sender and the recipients come only from the
 // connection.
 //
-// A login is sent only over TLS with a verified certificate. The same is required for smtps:// and with a ca_file.
-// Otherwise TLS is used if the server offers it, with any certificate (RFC 7435). Proxy variables are ignored.
+// Mail needs TLS with a verified certificate, unless the URL's option `tls` asks for less, which a login rules out.
+// Only a relay on loopback without a login or a ca_file may lack TLS or have any certificate. Proxy variables are
+// ignored.
 //
 // Owner: one thread, except for cancel().
 #pragma once

@@ -163,6 +163,24 @@ def test_mail_sends_a_login_only_over_verified_tls():
             ("user=weir@example.com", "auth=Bearer t0ken")]
 
 
+def test_mail_to_another_machine_needs_verified_tls_unless_its_url_says_otherwise():
+    with MailServer() as mail, MailServer("plain") as plain:
+        # These are the same servers, under a name that does not count as loopback.
+        secure, clear = (one.url("").replace("127.0.0.1", "127.1") for one in (mail, plain))
+        env = settings(mail.folder, unknown=secure, clear=clear, stripped=clear + "&tls=unverified",
+                       near=mail.url("") + "&tls=true", known={"url": secure, "ca_file": mail.certificate},
+                       unverified=secure + "&tls=unverified", trusted=clear + "&tls=false")
+        with Server(env=env) as server:
+            for name in "unknown", "near":
+                refused(server, f'TEST ALERT TO "{name}"', 409, "write &tls=unverified")
+            for name in "clear", "stripped":
+                refused(server, f'TEST ALERT TO "{name}"', 409, "write &tls=false")
+            assert not mail.seen("recipient") and not plain.seen("recipient")
+            for name in "known", "unverified", "trusted":
+                server.sql(f'TEST ALERT TO "{name}"')
+        assert [one["tls"] for one in mail.mails() + plain.mails()] == [True, True, False]
+
+
 def test_mail_test_greets_with_a_full_name_and_names_the_recipients():
     with MailServer() as mail:
         named = {**mail.connection(), "url": mail.url() + ",a%25b@example.com&helo=weir.example.org"}

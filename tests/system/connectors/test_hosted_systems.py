@@ -59,6 +59,35 @@ def test_postgresql_with_verify_full_trusts_the_systems_certificates() -> None:
             assert "certificate verify failed" in said_by_test(server, "both")
 
 
+def test_postgresql_on_another_machine_needs_tls_unless_its_url_says_otherwise() -> None:
+    with PostgresWithTls() as postgres:
+        # This is the same server, under a name that does not count as loopback.
+        host, port = f"127.1:{postgres.port}", postgres.port
+        url, bare = f"postgresql://weir@{host}/postgres", f"postgresql://weir@/postgres?port={port}"
+        far = {"far": url, "by_option": bare + "&host=127.1", "by_variable": bare,
+               "by_address": bare + "&host=localhost&hostaddr=127.1",
+               "by_name": bare + "&host=other.example&hostaddr=127.0.0.1",
+               "among": f"postgresql://weir@localhost:{port},{host}/postgres"}
+        free = {"trusted": url + "?sslmode=disable", "near": url.replace("127.1", "127.0.0.1"),
+                "named": url.replace("127.1", "localhost"), "socket": f"{bare}&host={postgres.folder}"}
+        env = {"HOME": postgres.folder, "WEIR_OUTBOUND_ALLOW": f"127.0.0.1:{port}",
+               **settings(None, **far, **free)}
+        stricter = {"PGSSLMODE": "verify-full", "PGSSLROOTCERT": postgres.certificate}
+        with Server(env=env | stricter) as server:
+            assert "does not match host name" in said_by_test(server, "by_name")
+        with Server(env=env | {"PGHOST": "127.1"}) as server:
+            for name in far:
+                assert "works" in said_by_test(server, name), name
+            assert server.request("PUT", "/v1/connections/form", json.dumps({"url": url}))[0] == 200
+            postgres.crash()
+            postgres.run("pg_ctl", "start", "-l", "log", "-o",
+                         f"-h 127.0.0.1 -p {port} -k {postgres.folder} -c fsync=off -c ssl=off")
+            for name in *far, "form":
+                assert "write ?sslmode=disable" in said_by_test(server, name), name
+            for name in free:
+                assert "works" in said_by_test(server, name), name
+
+
 def test_kafka_logs_in_with_a_client_certificate() -> None:
     def serve(client: socket.socket, *_: object) -> None:
         with context.wrap_socket(client, server_side=True) as secured, \

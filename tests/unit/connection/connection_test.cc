@@ -64,6 +64,11 @@ TEST_CASE("a wrong URL is refused without being repeated") {
     refuses("smtp://h?from=a@x&to=b@x,hunter2", "recipients");
     refuses("smtp://h?from=a@x&to=b@x%3E%0D%0ARCPT", "recipients");
     refuses("smtp://h?from=a@x&to=b@x&to=c@x", "only once");
+    refuses("smtp://h?from=a@x&to=b@x&tls=no", "tls=unverified");
+    refuses("smtp://h?from=a@x&to=b@x&tls=true&tls=false", "only once");
+    refuses("smtp://u@h?from=a@x&to=b@x&tls=false", "both a user and tls=false");
+    refuses("smtp://u@h?from=a@x&to=b@x&tls=unverified", "both a user and tls=unverified");
+    refuses("smtps://h?from=a@x&to=b@x&tls=false", "unknown option");
     refuses("smtp://h/hunter2?from=a@x&to=b@x", "no path");
 }
 

@@ -26,9 +26,14 @@ const mailPorts = [
   ["25", "25 (a relay)"],
 ] as const;
 const postgresModes = [
-  ["", "if the server has it"],
-  ["require", "required"],
+  ["", "required if remote"],
   ["verify-full", "required and verified"],
+  ["disable", "off (disable)"],
+] as const;
+const relayModes = [
+  ["", "required and verified if remote"],
+  ["unverified", "any certificate (tls=unverified)"],
+  ["false", "off (tls=false)"],
 ] as const;
 
 export const maySetConnections = () => me.value?.manages_keys ?? true;
@@ -36,6 +41,8 @@ export const maySetConnections = () => me.value?.manages_keys ?? true;
 const encoded = encodeURIComponent;
 const mailAddress = (address: string) => encoded(address).replaceAll("%40", "@");
 const listOf = (all: string, between: RegExp) => all.split(between).filter((one) => one.trim());
+// A login and port 465 always have verified TLS.
+const isRelay = (field: Fields) => !field("user") && field("port") !== "465";
 
 // "": a field that it needs is empty. `password` goes between the user and the host.
 function urlOf(field: Fields, password = ""): string {
@@ -51,6 +58,7 @@ function urlOf(field: Fields, password = ""): string {
     const to = listOf(field("to"), /[\s,;]+/);
     if (!field("from") || to.length === 0) return "";
     options.push(`from=${mailAddress(field("from"))}`, `to=${to.map(mailAddress).join(",")}`);
+    if (isRelay(field) && field("relay_tls")) options.push(`tls=${field("relay_tls")}`);
   }
   const scheme = field("port") === "465" ? "smtps" : kind === "redis" && field("tls") ? "rediss" : kind;
   return (
@@ -85,7 +93,7 @@ const Command = ({ lead, name, folder }: { lead: string; name: string; folder: s
   </>
 );
 
-function SystemFields({ kind }: { kind: string }) {
+function SystemFields({ kind, hasRelayTls }: { kind: string; hasRelayTls: boolean }) {
   if (kind === "webhook") return <Field label="URL" name="url" placeholder="the webhook's whole address" />;
   if (kind === "smtp")
     return (
@@ -99,6 +107,7 @@ function SystemFields({ kind }: { kind: string }) {
           <Field label="From" name="from" placeholder="weir@example.com" />
           <Field label="To" name="to" placeholder="ann@example.com, bob@example.com" />
         </div>
+        {hasRelayTls && <Select label="TLS" name="relay_tls" of={relayModes} />}
       </>
     );
   if (kind === "s3")
@@ -160,8 +169,7 @@ export function ConnectionDialog({
   const send = async (query: string, isRead = false) => {
     answer.value = {};
     check();
-    // With a certificate, the server verifies it, which sslmode=require would switch off.
-    const url = urlOf((one) => (one === "sslmode" && field("ca") ? "" : field(one)));
+    const url = urlOf(field);
     const body = JSON.stringify({ url, secret: secret.current!.value, ca: field("ca"), headers: listOf(field("headers"), /\r?\n/) });
     try {
       const said = await text(`/v1/connections/${encoded(name)}${query}`, { method: "PUT", body, type: "application/json", isRead });
@@ -223,7 +231,7 @@ export function ConnectionDialog({
           </p>
         )}
         {replaced && <p class="dim">Nothing of the old connection is kept, so enter all of it again.</p>}
-        <SystemFields key={kind} kind={kind} />
+        <SystemFields key={kind} kind={kind} hasRelayTls={isRelay(field)} />
         <label key={`secret of ${kind}`}>
           <span>
             {kind === "webhook" ? "Signing secret, if the receiver checks one" : kind === "s3" ? "Secret access key" : "Password"}

@@ -49,7 +49,16 @@ Status PostgresClient::connect(const connection::Connection& to, bool replicates
     TRY(os::load_client("libpq.so.5", "libpq5"));
     to_ = to;
     link_ = TRY(connect_to_postgres(to, replicates));
-    if (CLIENT(PQstatus)(link_) != CONNECTION_OK || CLIENT(PQsetnonblocking)(link_, 1) != 0) return failure(nullptr);
+    if (CLIENT(PQstatus)(link_) != CONNECTION_OK || CLIENT(PQsetnonblocking)(link_, 1) != 0) {
+        Error error = failure(nullptr);
+        // libpq has no codes for the errors of connecting.
+        const bool concerns_tls = std::string_view(CLIENT(PQerrorMessage)(link_)).find("SSL") != std::string_view::npos;
+        if (concerns_tls && requires_tls_by_default(to))
+            error.detail +=
+                ". Without TLS, the login and the rows would travel in clear text. If the server lacks TLS, switch it "
+                "on there, or write ?sslmode=disable in the URL if you trust the network";
+        return error;
+    }
     const auto ignore_notice = [](void*, const char*) {};
     CLIENT(PQsetNoticeProcessor)(link_, ignore_notice, nullptr);
     if (replicates) return {};

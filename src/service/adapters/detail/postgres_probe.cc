@@ -1,12 +1,15 @@
 #include "adapters/detail/postgres_probe.h"
 
+#include "base/ascii.h"
 #include "base/encodings.h"
 #include "base/text.h"
 #include "connection/environment.h"
 #include "connection/request.h"
+#include "os/address.h"
 #include "os/client_library.h"
 #include "tls/system_bundle.h"
 
+#include <algorithm>
 #include <array>
 #include <initializer_list>
 #include <libpq-fe.h>
@@ -44,6 +47,20 @@ bool needs_default_certificates(const connection::Connection& to) {
            (to.parts.option("sslmode") == "verify-full" && !names_root_certificates(to));
 }
 
+// Whether a list such as "a:5432,[::1],/run/postgresql" has only sockets and loopback addresses.
+bool has_only_local_hosts(std::string_view hosts) {
+    for (std::size_t at = 0, end = 0; at < hosts.size(); at = end + 1) {
+        end = std::min(hosts.find(',', at), hosts.size());
+        const std::string_view host = hosts.substr(at, end - at);
+        // Without a name, libpq uses its default socket. The name of an abstract socket begins with @.
+        if (host.empty() || host[0] == '/' || host[0] == '@' || os::is_loopback(host)) continue;
+        if (host[0] == ':' && is_digits(host.substr(1))) continue;
+        const Result<os::HostPort> server = connection::server_in(host, 5432);
+        if (!server || !os::is_loopback(server.value().host)) return false;
+    }
+    return true;
+}
+
 // The arguments of PQconnectdbParams(). Later options override earlier ones, and empty values are ignored.
 class ConnectOptions {
   public:
@@ -57,6 +74,7 @@ class ConnectOptions {
              {"tcp_user_timeout", "30000"},
              {"sslrootcert", to.ca_file},
              {"sslmode", to.ca_file.empty() ? "" : "verify-full"}});
+        if (requires_tls_by_default(to)) add({{"sslmode", "require"}});
         if (to.is_requested())
             add_requested(to.parts);
         else
@@ -130,6 +148,19 @@ Result<CheckedHosts> checked_postgres_hosts(const connection::Connection& to) {
 }
 
 }  // namespace
+
+bool requires_tls_by_default(const connection::Connection& to) {
+    // Our mode would override that of PGSSLMODE or of a service file, which may be stricter.
+    if (!to.ca_file.empty() || !to.parts.option("sslmode").empty() || !to.parts.option("service").empty() ||
+        !connection::process_variable("PGSSLMODE").empty() || !connection::process_variable("PGSERVICE").empty() ||
+        needs_default_certificates(to))
+        return false;
+    std::string hosts = to.parts.option("host"), addresses = to.parts.option("hostaddr");
+    if (hosts.empty()) hosts = percent_decoded(to.parts.hosts);
+    if (hosts.empty() || hosts[0] == ':') hosts += ',' + connection::process_variable("PGHOST");
+    if (addresses.empty()) addresses = connection::process_variable("PGHOSTADDR");
+    return !has_only_local_hosts(hosts) || !has_only_local_hosts(addresses);
+}
 
 Result<pg_conn*> connect_to_postgres(const connection::Connection& to, bool replicates) {
     const CheckedHosts checked = TRY(checked_postgres_hosts(to));

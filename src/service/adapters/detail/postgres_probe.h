@@ -12,6 +12,10 @@ struct pg_conn;
 
 namespace weir::adapters {
 
+// True if the server may be on another machine, and the connection has chosen no sslmode. It then gets `require`,
+// because libpq's own default falls back to clear text whenever TLS is missing or fails.
+bool requires_tls_by_default(const connection::Connection& to);
+
 // The caller checks the status of the result, and frees it. libpq must be loaded.
 // Errors: io, if the connection was created through the API (is_requested()) and none of its addresses is allowed.
 Result<pg_conn*> connect_to_postgres(const connection::Connection& to, bool replicates);
