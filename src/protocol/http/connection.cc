@@ -12,6 +12,7 @@
 #include "http/routes/page_route.h"
 #include "http/serving/token_check.h"
 #include "sql/relation_statements.h"
+#include "statement/customers.h"
 #include "tls/session.h"
 
 #include <algorithm>
@@ -102,6 +103,29 @@ bool reads_request(const Connection& c) {
 Answer refusal_for(const Connection& c, const Problem& problem) {
     if (c.route != nullptr && c.route->id == RouteId::iceberg) return iceberg_refusal(problem);
     return c.foreign ? c.foreign->refusal(problem) : answer_of(problem);
+}
+
+// Adds statement::check_replaces_own_rows() to the translation of a body, because only that may name the stream. The
+// intake would pass such events on to another shard, which does not know their key.
+void check_translated_rows(const catalog::Catalog& catalog, const cluster::Shards* shards, const auth::Caller& caller,
+                           intake::Plan& plan) {
+    if (!caller.is_per_customer || !plan.translate) return;
+    plan.translate = [&catalog, shards, caller, named = plan.stream, translate = std::move(plan.translate)](
+                         std::string_view body, std::size_t bytes_max) -> Result<record::Translated> {
+        record::Translated made = TRY(translate(body, bytes_max));
+        if (made.text.empty()) return made;
+        const std::string name = made.stream.empty() ? named : made.stream;
+        const auto present = catalog.snapshot();
+        TRY(statement::check_replaces_own_rows(*present, caller, name));
+        if (!cluster::is_sharded(shards) || present->stream(present->declared_name(name)) != nullptr) return made;
+        const auto directory = shards->directory();
+        const auto* owner = directory->owner(name);
+        if (owner == nullptr || owner->type != apply::NameType::table) return made;
+        return make_error(Errc::forbidden, "this key (", caller.name, ") is per customer, and ", name,
+                          " is a table of another shard, whose key this route cannot check: send its rows to "
+                          "/v1/streams/",
+                          name, "/events");
+    };
 }
 
 }  // namespace
@@ -547,6 +571,15 @@ void Loop::submit_events(Connection& c) {
     std::string body = c.parser->take_body();
     if (c.foreign && !c.plan.translate) return answer(c, c.foreign->handshake(body));
     count_body(c, body.size());
+    if (c.foreign) {
+        check_translated_rows(parts_.catalog, options_.shards, c.caller, c.plan);
+    } else if (c.caller.is_per_customer) {
+        if (const Status own = statement::check_replaces_own_rows(*parts_.catalog.snapshot(), c.caller, c.plan.stream);
+            !own) {
+            metrics_.refused(Refusal::forbidden);
+            return answer(c, refusal_for(c, problem_of(own.error())));
+        }
+    }
     // Requests from webhooks and browsers are never held, because those senders do not retry. Agents that use a foreign
     // protocol time out early, so they get the short hold.
     if (c.plan.request_fields.empty()) c.plan.hold_ms = c.foreign ? replica::short_hold_ms : replica::long_hold_ms;
@@ -565,6 +598,7 @@ void Loop::on_receipt(Connection& c, const intake::Receipt& receipt) {
     if (c.guest != nullptr && guests_.on_receipt(c, receipt)) return;
     count_receipt(c, receipt);
     if (auto next = c.foreign ? c.foreign->next_plan(receipt) : std::nullopt) {
+        check_translated_rows(parts_.catalog, options_.shards, c.caller, *next);
         c.ticket = intake_.submit(c.id.value, std::move(*next), {}, budget_.lease(intake::Account::bodies));
         return;
     }

@@ -33,6 +33,14 @@ std::optional<CustomerAccess> access_of_name(const apply::Definitions& present, 
     return relation == nullptr ? std::nullopt : CustomerAccess::find(*present.objects, relation->id);
 }
 
+// The record key comes from BY, else from the DEDUP KEY, else from the sender.
+std::vector<int> record_key_columns(const record::Schema& schema) {
+    std::vector<int> key = schema.partition_by >= 0 ? std::vector{schema.partition_by} : schema.dedup_key;
+    for (std::size_t c = 0; key.empty() && c < schema.columns.size(); ++c)
+        if (schema.columns[c].source == record::ColumnSource::key) key.push_back(static_cast<int>(c));
+    return key;
+}
+
 // A relation that is open to customers.
 struct OpenRelation {
     std::string name;
@@ -388,6 +396,22 @@ bool only_sends_events(const sql::Statement& statement) {
     // `x IN relation` needs no SELECT.
     const Result<sql::Reads> reads = sql::query_reads(insert->query, [](std::string_view) { return nullptr; });
     return reads && reads.value().tables.empty();
+}
+
+Status check_replaces_own_rows(const apply::Definitions& present, const auth::Caller& caller, std::string_view target) {
+    if (!caller.is_per_customer) return {};
+    const record::StreamPtr stream = present.stream(present.declared_name(target));
+    if (stream == nullptr || stream->is_derived || !(stream->is_table() || stream->schema.needs_keys())) return {};
+    const std::optional<CustomerAccess> access = CustomerAccess::find(*present.objects, stream->id);
+    if (!access || access->kind != CustomerAccess::Kind::per_customer) return {};
+    const std::vector<int> key = stream->is_table() ? stream->primary_key : record_key_columns(stream->schema);
+    if (std::ranges::count(key, stream->schema.numbered(access->number)) > 0) return {};
+    return make_error(Errc::forbidden, "this key (", caller.name, ") is per customer, and ",
+                      stream->is_table() ? "the PRIMARY KEY of " : "the compaction key of ", stream->name, " lacks ",
+                      access->column, ", so this write could replace another customer's row. ",
+                      stream->is_table() ? "Add new rows with a plain INSERT. To replace rows" : "To send events",
+                      ", create it with ", access->column,
+                      " in its key, or check the row's owner yourself and use a key that is not per customer");
 }
 
 bool uses_allow_mixing(const apply::Definitions& present, const sql::Statement& statement) {

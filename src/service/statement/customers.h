@@ -9,6 +9,7 @@
 
 #include <memory>
 #include <string>
+#include <string_view>
 #include <vector>
 
 namespace weir::statement {
@@ -19,6 +20,10 @@ bool uses_allow_mixing(const apply::Definitions& present, const sql::Statement& 
 // Whether it is an INSERT that reads no stored row: it has VALUES without a subquery, and neither ON CONFLICT nor
 // RETURNING.
 bool only_sends_events(const sql::Statement& statement);
+
+// Refuses the events of a per-customer key if one of them could replace another customer's: `target` is per customer,
+// and is a table or a compacted stream whose key lacks the customer's column. Errors: forbidden.
+Status check_replaces_own_rows(const apply::Definitions& present, const auth::Caller& caller, std::string_view target);
 
 // A relation without a clause is protected only by its inputs (definitions/customer_rows.h). This refuses a DROP or an
 // OR REPLACE after which it would keep customers' rows without such an input. It also refuses a SWAP that gives the

@@ -230,6 +230,43 @@ def test_per_customer_key_only_sends_on_the_other_ports() -> None:
                 assert "is per customer" in postgres.refusal(port, name, password=key, options=options)
 
 
+def test_per_customer_key_replaces_no_row_of_another_customer() -> None:
+    first, second = (f"00000000-0000-4000-8000-00000000000{n}" for n in (1, 2))
+    with with_keys(KafkaServer(env=KEYS)) as (server, _, writer), contextlib.closing(Wire(server.kafka)) as wire:
+        assert wire.log_in("writer", writer) == 0
+
+        def write(name: str, row: str) -> list[int]:
+            """Returns the outcome of each way in."""
+            event = json.dumps({"id": row, "org": 7})
+            records = one_partition(name, pack("iB", 0, batch([(row.encode(), event.encode())])))
+            sent = wire.ask(PRODUCE, 8, pack("ShiA", None, -1, 30_000, records), "[S[ihqqq[iS]S]]i")
+            return [sent[0][0][1][0][1], server.post(name, event, headers=bearer(writer))[0],
+                    server.request("POST", f"/es/{name}/_doc", event, bearer(writer))[0] // 100,
+                    answer(server, f"INSERT {'' if name == 'latest' else 'OR REPLACE'} INTO {name} "
+                                   f"VALUES ('{row}', 7)", key=writer)[0]]
+
+        for statement in (
+                "CREATE TABLE docs (id UUID PRIMARY KEY, org INTEGER) PER CUSTOMER (org)",
+                "CREATE TABLE serial (id TEXT PRIMARY KEY, org INTEGER) PER CUSTOMER (org) KEY UNIQUE ACROSS CUSTOMERS",
+                "CREATE STREAM latest (id UUID, org INTEGER) PARTITIONS 1 BY id "
+                "WITH ('cleanup.policy' = 'compact') PER CUSTOMER (org)",
+                "CREATE TABLE apart (id UUID, org INTEGER, PRIMARY KEY (org, id)) PER CUSTOMER (org)"):
+            sql(server, statement)
+        for name in "docs", "serial", "latest", "apart":
+            sql(server, f"INSERT INTO {name} VALUES ('{first}', 8)")
+            assert write(name, first) == ([0, 200, 2, 200] if name == "apart" else [29, 403, 4, 403]), name
+        status, body = answer(server, f"INSERT INTO DOCS (id, _deleted) VALUES ('{first}', true)", key=writer)
+        assert status == 403 and "PRIMARY KEY of docs lacks org" in body["detail"], body
+        bulk = "".join(f'{{"index": {{"_index": "{name}"}}}}\n{{"id": "{first}", "org": 7}}\n'
+                       for name in ("docs", "events", "serial"))
+        items = json.loads(server.request("POST", "/es/_bulk", bulk, bearer(writer))[2])["items"]
+        assert [item["index"]["status"] for item in items] == [400, 201, 400], items
+        assert [answer(server, f"INSERT INTO docs VALUES ('{row}', 7)", key=writer)[0] for row in (first, second)] \
+            == [409, 200]
+        assert [sql(server, f"SELECT org FROM {name} WHERE id = '{first}' ORDER BY 1")
+                for name in ("docs", "serial", "latest", "apart")] == [[[8]], [[8]], [[8]], [[7], [8]]]
+
+
 def test_per_customer_key_gets_nothing_that_was_cached_for_an_earlier_key_of_its_name() -> None:
     with Server(env=KEYS) as server:
         define(server)
@@ -276,8 +313,13 @@ def test_per_customer_key_and_warnings_hold_across_shards() -> None:
             sql(first, "CREATE MATERIALIZED VIEW mixed AS SELECT page, count(*) AS n FROM events GROUP BY 1")
             sql(first, "CREATE STREAM near (page TEXT) SHARD 0")
             sql(first, "CREATE QUERY of_mixed AS SELECT page FROM mixed")
+            sql(first, "CREATE TABLE docs (id INTEGER PRIMARY KEY, org INTEGER) SHARD 1 "
+                       "PER CUSTOMER (org) KEY UNIQUE ACROSS CUSTOMERS")
             for node in cluster.nodes:
                 reads_only_for_a_customer(node, key)
+                assert answer(node, "INSERT OR REPLACE INTO docs VALUES (1, 7)", key=key)[0] == 403
+                for path in "/v1/streams/docs/events", "/es/docs/_doc":
+                    assert node.request("POST", path, '{"id": 1, "org": 7}', bearer(key))[0] == 403, path
                 assert answer(node, f"INSERT INTO notes VALUES (9, {node.port}, 'a')", key=key)[0] == 200
                 assert answer(node, STATEMENTS["Insert"][0], key=key)[0] == 403
                 assert node.request("GET", "/v1/streams/events/events", None, bearer(key))[0] == 403

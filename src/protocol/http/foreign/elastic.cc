@@ -80,7 +80,7 @@ bool has_dated_streams(const catalog::CatalogSnapshot& names, std::string_view f
 // Whether only this stream's items have failed, and sending them again cannot help.
 bool is_fault_of_stream(const Error& error) {
     return error.code == Errc::not_found || error.code == Errc::conflict || error.code == Errc::invalid_argument ||
-           error.code == Errc::already_exists || error.code == Errc::unsupported;
+           error.code == Errc::already_exists || error.code == Errc::unsupported || error.code == Errc::forbidden;
 }
 
 void append_elastic_error(std::string& out, int status, std::string_view reason) {

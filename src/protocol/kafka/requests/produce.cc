@@ -3,6 +3,7 @@
 #include "kafka/detail/broker.h"
 #include "kafka/requests/readers.h"
 #include "record/batch.h"
+#include "statement/customers.h"
 
 #include <algorithm>
 #include <cstring>
@@ -116,10 +117,15 @@ void store_batches(const std::shared_ptr<Producing>& producing, Code refusal) {
     for (Topic<SentBatch>& topic : producing->topics) {
         topic.name = producing->names.emplace_back(topic.name);
         const FoundTopic found = refusal == Code::none ? call.find_topic(topic.name, Need::send) : FoundTopic{refusal};
+        const Status own = statement::check_replaces_own_rows(*call.names(), call.client->caller, topic.name);
         for (SentBatch& batch : topic.partitions) {
             const Pipelines::Sent sent =
                 call.broker.pipelines.on_sent(call.client->caller.peer, topic.name, batch.partition, batch.bytes);
             batch.code = found.code_at(batch.partition);
+            if (batch.code == Code::none && !own) {
+                batch.code = Code::topic_authorization_failed;
+                batch.message = own.error().detail;
+            }
             if (batch.code != Code::none) continue;
             ++producing->open;
             charge_batch(call, batch.bytes);

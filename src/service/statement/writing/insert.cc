@@ -23,6 +23,7 @@
 #include "record/now_default.h"
 #include "record/rejection_reason.h"
 #include "sql/on_conflict.h"
+#include "statement/customers.h"
 #include "statement/defining/replacing.h"
 #include "statement/detail/run.h"
 #include "statement/known_streams.h"
@@ -844,6 +845,9 @@ Outcome perform(const Run& run, const sql::Insert& insert) {
     if (!is_of_undo(insert)) TRY(catalog::check_not_appending(*run.context.catalog.snapshot(), stream->name));
     TRY(catalog::check_not_mirror(run.context.catalog, *stream));
     const sql::ConflictAction action = TRY(sql::check_on_conflict(insert, *stream));
+    if (action != sql::ConflictAction::refuse)
+        if (const Status own = check_replaces_own_rows(*run.context.catalog.snapshot(), run.caller, stream->name); !own)
+            return {own.error(), Cause::access};
     const CustomerCopyGuard guard(run, *stream);
     Outcome outcome = with_result(guard.run(), insert, "inserted",
                                   [&](const Run& writing) { return Inserter(writing, insert, stream, action).run(); });
