@@ -4,6 +4,7 @@
 #include "base/number_text.h"
 #include "base/text.h"
 #include "definitions/archive_objects.h"
+#include "definitions/erased_keys.h"
 #include "definitions/tables.h"
 #include "login/stored.h"
 #include "query/storage_use.h"
@@ -172,13 +173,18 @@ query::ServerTable deletions_table(std::function<std::shared_ptr<const apply::Ob
             for (const auto& [name, record] :
                  apply::objects_of(*all, *apply::find_catalog_kind(apply::deletion_kind_name))) {
                 const auto index = leading_number<std::uint64_t>(name);
+                const auto round = leading_number<std::uint64_t>(record->body[5]);
                 for (const cluster::NodeState& node : nodes) {
-                    const bool is_done = node.scrub.erased >= index;
+                    const bool is_done = node.scrub.erased >= std::max(index, round);
+                    const std::string to_do = is_done ? ""
+                                              : round == std::uint64_t{apply::open_round_idx}
+                                                  ? "wait until the flows that read the table are built"
+                                                  : node.erasure_left();
                     rows.push_back({text_value(concat(node.shard.value, ':', index)),
                                     number_value(record->created_at_ms), text_or_null(record->body[0]),
                                     text_value(record->body[1]), text_value(record->body[2]),
                                     number_value(leading_number<std::int64_t>(record->body[3])), text_value(node.name),
-                                    number_value(is_done ? 1 : 0), text_or_null(is_done ? "" : node.erasure_left())});
+                                    number_value(is_done ? 1 : 0), text_or_null(to_do)});
                 }
             }
             return rows;

@@ -152,6 +152,27 @@ def test_a_delete_that_meets_a_build_is_erased_after_it() -> None:
 
 
 @pytest.mark.costly
+def test_a_delete_that_waits_for_a_build_is_not_done_with_a_later_one() -> None:
+    """The build is slow, and the DROP ends it. However far it is, a DELETE that is done has left no bytes."""
+    with Server() as server:
+        fill(server, ANN)
+        server.sql("CREATE STREAM other (n INTEGER)")
+        server.sql("INSERT INTO other VALUES (1)")
+        server.sql("CREATE STREAM visits (who TEXT, n INTEGER)")
+        server.sql("INSERT INTO visits SELECT 'bob', 300 FROM generate_series(1, 200000)")
+        server.sql("CREATE MATERIALIZED VIEW seen AS SELECT p.n, max(md5(replace(repeat(v.who, v.n), 'b', 'ab'))) "
+                   "AS hash FROM visits v JOIN people p ON p.id = v.who GROUP BY 1")
+        server.sql(f"DELETE FROM people WHERE address = '{STREET}' RETURNING n")
+        server.sql("DELETE FROM other WHERE n = 1")
+        wait_for(lambda: server.sql("SELECT done FROM sys.deletions WHERE relation = 'other'") == [[True]], "other")
+        [[is_done, to_do]] = server.sql("SELECT done, to_do FROM sys.deletions WHERE relation = 'people'")
+        assert files_with(server, STREET) == [] if is_done else to_do
+        server.sql("DROP MATERIALIZED VIEW seen")
+        hurry_round(server)
+        assert files_with(server) == files_with(server, STREET) == []
+
+
+@pytest.mark.costly
 def test_a_transaction_through_a_follower_is_erased_on_every_node_after_a_failover() -> None:
     with Cluster(env={"WEIR_POSTGRES_LISTEN": "127.0.0.1:0"}) as cluster:
         cluster.start()

@@ -105,8 +105,13 @@ void Applier::Purge::note_expired(std::int64_t append_ms) {
 
 Status Applier::Purge::list(log::ObjectPut record, std::int64_t append_ms, bool is_change) {
     const CatalogKind& kind = *find_catalog_kind(deletion_kind_name);
-    if (const auto records = objects_of(self_.objects_.all(), kind); records.size() >= kind.count_max)
-        TRY(self_.change_objects(self_.objects_.drop({kind.name, std::string(records.front().first)})));
+    if (const auto records = objects_of(self_.objects_.all(), kind); records.size() >= kind.count_max) {
+        // One that waits for a build stays, or else sys.deletions would show no work while its bytes are still there.
+        const auto oldest = std::ranges::min_element(records, {}, [](const auto& one) {
+            return leading_number<std::int64_t>(one.second->body[5]) == open_round_idx;
+        });
+        TRY(self_.change_objects(self_.objects_.drop({kind.name, std::string(oldest->first)})));
+    }
     record.name = std::to_string(self_.applied().value);
     record.name.insert(0, deletion_name_digits - record.name.size(), '0');
     TRY(self_.change_objects(self_.objects_.put(record, append_ms)));

@@ -2,6 +2,7 @@
 #include "apply/erasing/purge.h"
 #include "apply/erasing/rewrites.h"
 #include "apply/flows/flows.h"
+#include "base/number_text.h"
 #include "base/wire.h"
 #include "definitions/erased_keys.h"
 #include "definitions/tables.h"
@@ -20,6 +21,20 @@ std::string ends_at(std::int64_t offset) {
     std::string ends;
     WireWriter(ends).i64(offset);
     return ends;
+}
+
+// Returns the records of the DELETEs that the open round is to erase.
+std::vector<log::ObjectPut> deletions_in(const ErasureRound& round, const ObjectMap& objects) {
+    std::vector<log::ObjectPut> found;
+    if (!round.is_open()) return found;
+    for (const auto& [name, deletion] : objects_of(objects, *find_catalog_kind(deletion_kind_name))) {
+        const bool is_pending = leading_number<std::uint64_t>(name) > round.erased_before.value ||
+                                leading_number<std::int64_t>(deletion->body[5]) == open_round_idx;
+        if (is_pending &&
+            round.tables.contains(ObjectId::from_packed(leading_number<std::uint64_t>(deletion->body[4]))))
+            found.push_back({deletion_kind_name, std::string(name), deletion->body});
+    }
+    return found;
 }
 
 }  // namespace
@@ -129,6 +144,14 @@ Status Applier::Rewrites::give_tombstones_to_round(ObjectId table) {
 // Its removals have no offsets. The rewrite finds those by the keys.
 Status Applier::Rewrites::close_round(std::int64_t append_ms) {
     const ErasureRound round = ErasureRound::of(self_.objects_.all());
+    // Later deletions overtake those that wait for a build, so their own index no longer says when they are done.
+    for (log::ObjectPut& deletion : deletions_in(round, self_.objects_.all())) {
+        const ObjectId table = ObjectId::from_packed(leading_number<std::uint64_t>(deletion.body[4]));
+        const bool waits = waits_for_build(table);
+        if (waits != deletion.body[5].empty()) continue;
+        deletion.body[5] = waits ? std::to_string(open_round_idx) : std::to_string(self_.applied().value);
+        TRY(self_.change_objects(self_.objects_.put(deletion, append_ms)));
+    }
     if (!can_close(round)) return {};
     TRY(self_.flush_logs());
     ErasureRound next{round.last_deletion, self_.applied()};

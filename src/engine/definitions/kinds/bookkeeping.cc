@@ -1,4 +1,5 @@
 // The objects in which apply records its own work: the last deletions, and the state of each refreshed view.
+#include "base/format_rules.h"
 #include "base/limits.h"
 #include "definitions/erased_keys.h"
 #include "definitions/kinds/kinds.h"
@@ -15,7 +16,9 @@ CatalogKinds deletion_kinds() {
                          {.name = "relation", .bytes_max = limits::kib},
                          {.name = "statement", .bytes_max = 4 * limits::kib},
                          {.name = "deleted", .bytes_max = 20},
-                         {.name = "stream", .bytes_max = 20}},  // the id under which sys.changes lists it
+                         {.name = "stream", .bytes_max = 20},  // the id under which sys.changes lists it
+                         // Only if it had to wait for a build: the entry that closed its round, or open_round_idx.
+                         {.name = "round", .bytes_max = 20, .is_appended = true, .since = since::erasure_rounds}},
              .count_max = 100,
              .bytes_max = 16 * limits::mib,
              .is_bookkeeping = true},
