@@ -29,7 +29,8 @@ class ClickHouseOwner:
 
     def create(self, table, columns, keyed):
         rest = "_key String, _version UInt256, _deleted UInt8) ENGINE = ReplacingMergeTree(_version, _deleted) " \
-               "ORDER BY _key" if keyed else "_partition Int32, _offset Int64) ENGINE = MergeTree ORDER BY _offset"
+               "ORDER BY _key" if keyed else "_partition Int32, _offset Int64) ENGINE = MergeTree ORDER BY _offset " \
+               "SETTINGS non_replicated_deduplication_window = 100"
         self.sql(f"CREATE TABLE {table} ({', '.join(map(' '.join, columns.items()))}, {rest}")
 
     def rename(self, table, pairs):

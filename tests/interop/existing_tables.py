@@ -296,13 +296,14 @@ def test_seaweedfs_takes_the_files_into_a_table_bucket():
 
 def test_clickhouse_takes_a_backlog_of_many_partitions_and_is_counted_without_offsets():
     with ClickHouse() as house, serving(house) as server:
-        house.sql("CREATE TABLE events (n Int32, ts DateTime) ENGINE = MergeTree PARTITION BY toDate(ts) ORDER BY n")
+        house.sql("CREATE TABLE events (n Int32, ts DateTime) ENGINE = MergeTree PARTITION BY toDate(ts) ORDER BY n "
+                  "SETTINGS non_replicated_deduplication_window = 1000")
         run(server, STREAM)
         server.post("s", events(range(0, 150 * 144, 144)))
         run(server, "CREATE SINK a FROM s INTO out('events')")
         has_written(server, "a", 150)
         assert house.sql("SELECT uniqExact(_partition_id), count() FROM events") == [[150, 150]]
-        assert "has lost rows" not in server.sql("SELECT warning FROM sys.sinks")[0][0]
+        assert "has lost rows" not in server.sql("SELECT coalesce(warning, '') FROM sys.sinks")[0][0]
         house.sql("TRUNCATE TABLE events")
         run(server, "RESUME SINK a")
         sink_says(server, "warning", "RESUME SINK a FROM BEGINNING")
@@ -316,7 +317,7 @@ def test_clickhouse_gets_nested_columns_tuples_shapes_and_local_times():
     with ClickHouse() as house, serving(house) as server:
         house.sql("CREATE TABLE e (n UInt8, items Nested(sku String, pieces UInt8), p Point, area Polygon, old Point, "
                   "who Tuple(`a, b` Nullable(UInt8), kind Enum8('x y' = 1, 'z' = 2)), at DateTime('Asia/Tokyo')) "
-                  "ENGINE = MergeTree ORDER BY n")
+                  "ENGINE = MergeTree ORDER BY n SETTINGS non_replicated_deduplication_window = 100")
         run(server, "CREATE STREAM s (n INTEGER, items JSON, p JSON, area JSON, old TEXT, who JSON, at TEXT)")
         bad = [{"items": [{"pieces": 256}]}, {"items": [1]}, {"items": {"sku": ["a"], "pieces": [1, 2]}}, {"p": [1]},
                {"p": {"x": 1}}, {"who": {"a, b": 300}}, {"who": {"kind": "no"}}]

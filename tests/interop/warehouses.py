@@ -156,12 +156,16 @@ def test_clickhouse_fills_an_existing_table_and_refuses_what_does_not_fit():
                {"at": "1960-01-01T00:00:00Z"}, {"price": 1000}]
         server.post("s", "".join(json.dumps(event) + "\n" for event in [good, *bad, {"n": 2}]))
         run(server, "CREATE SINK a FROM s INTO out('shop.e') EVERY 10ms")
+        sink_says(server, "state || error", "stoppedthe table `shop`.`e` does not deduplicate")
+        assert house.sql("SELECT count() FROM e") == [[0]]
+        house.sql(server.sql("SELECT error FROM sys.sinks")[0][0].split("Run ")[1].split(" in ClickHouse")[0])
+        run(server, "RESUME SINK a")
         becomes(lambda: server.sql("SELECT written, dead_letters, error FROM sys.sinks"), [[2, len(bad), None]], "rows")
         assert house.sql("SELECT N, big, kind, tags, ip, city, toUInt32(at), price, mood, twice FROM e "
                          "ORDER BY N") == [
             [1, 2**64 - 1, "b", good["tags"], "10.0.0.1", "Oslo", 1_700_000_000, Decimal("1.3"), "ok", 2],
             [2, 0, "a", [], "0.0.0.0", "none", 0, 0, None, 4]]
-        for part in "no column for more", "may store NULL", "MODIFY SETTING non_replicated_deduplication_window":
+        for part in "no column for more", "may store NULL":
             sink_says(server, "warning", part)
         house.sql("ALTER TABLE e MODIFY COLUMN kind Enum8('a' = 1, 'b' = 2, 'c' = 3)")
         run(server, "ALTER SINK a RESEND DEAD LETTERS")
@@ -174,7 +178,8 @@ def test_clickhouse_gets_maps_arrays_and_the_defaults_of_their_columns():
         house.sql("CREATE TABLE e (n UInt8, labels Map(LowCardinality(String), String) DEFAULT map('a', 'b'), "
                   "sizes Map(UInt16, Array(Nullable(UInt8))), times Array(DateTime64(3, 'Asia/Tokyo')), "
                   "kinds Array(Enum8('a' = 1, 'b' = 2)), level Enum8('low' = 1, 'high' = 2) DEFAULT 'high', "
-                  "seen Array(UInt8) DEFAULT [n]) ENGINE = MergeTree ORDER BY n")
+                  "seen Array(UInt8) DEFAULT [n]) ENGINE = MergeTree ORDER BY n "
+                  "SETTINGS non_replicated_deduplication_window = 100")
         run(server, "CREATE STREAM s (n INTEGER, labels JSON, sizes JSON, times JSON, kinds JSON, level TEXT, "
             "seen JSON)")
         good = {"n": 1, "labels": {"é'": "x\n", "port": 80, "on": True, "deep": [1]}, "sizes": {"7": [255, None]},

@@ -5,6 +5,7 @@
 #include "adapters/known_columns.h"
 #include "base/ascii.h"
 #include "base/encodings.h"
+#include "base/format_rules.h"
 #include "base/number_text.h"
 #include "base/text.h"
 
@@ -88,8 +89,8 @@ class TableOpener {
         TRY(find_fields());
         TRY(check_pairs());
         if (is_keyed_) TRY(check_replacing(facts[1], facts[2]));
-        if (!is_keyed_) check_deduplication(facts[1], facts[2]);
         if (!is_keyed_) TRY(check_clickhouse_retries(client_, database_, bare_name_, table_));
+        if (!is_keyed_) TRY(check_deduplication(facts[1], facts[2]));
         TRY(ask_for_ranges_and_blanks());
         TRY(ask_for_defaults());
         known.remember(table_columns(), names_.names);
@@ -332,13 +333,20 @@ class TableOpener {
                           join_with(groups, ", "));
     }
 
-    void check_deduplication(const std::string& engine, const std::string& definition) {
-        if (deduplicates_in_clickhouse(engine, definition)) return;
+    // A sink that has begun goes on, and a window of 0 is the choice of the table's owner.
+    Status check_deduplication(const std::string& engine, const std::string& definition) {
+        if (deduplicates_in_clickhouse(engine, definition)) return {};
+        if (engine.ends_with("MergeTree") && definition.find("deduplication_window = 0") == std::string::npos &&
+            sink_.created_in >= since::sinks_refuse_losses && sink_.known_columns->empty())
+            return make_error(Errc::unsupported, "the table ", table_.name,
+                              " does not deduplicate, so a batch could arrive twice after a failure. Run ALTER TABLE ",
+                              table_.name, " MODIFY SETTING ", dedup_setting, " in ClickHouse, then use RESUME SINK");
         table_.warnings.push_back(
             engine.ends_with("MergeTree")
                 ? concat("a batch can arrive twice after a failure. To prevent that: ALTER TABLE ", table_.name,
                          " MODIFY SETTING ", dedup_setting)
                 : concat("a batch can arrive twice after a failure, because the engine is ", engine));
+        return {};
     }
 
     // The text that stands for NULL in a converted column must be a value of its type.
