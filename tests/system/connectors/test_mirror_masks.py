@@ -434,3 +434,21 @@ def test_a_source_that_is_created_again_skips_a_backup_of_a_masked_table() -> No
         becomes(lambda: server.sql("SELECT state, error LIKE '%masked values of users%' FROM sys.source_tables "
                                    "WHERE target = 'public.backup'"), [["skipped", True]], "the backup")
         assert not files_having(b"SECRET", server.data)
+
+
+def test_a_source_skips_a_backup_that_is_older_than_its_masked_mirror() -> None:
+    with LogicalPostgres() as database, Server(env=settings(None, db=database.url)) as server:
+        database.rows("CREATE TABLE users (id int PRIMARY KEY, email text); INSERT INTO users VALUES (1, 'SECRET');"
+                      "CREATE TABLE backup (LIKE users INCLUDING ALL); INSERT INTO backup TABLE users;"
+                      "ALTER TABLE users ADD n int; CREATE TABLE items (id int PRIMARY KEY);"
+                      "INSERT INTO items VALUES (1)")
+        server.sql("CREATE TABLE users (id INTEGER PRIMARY KEY, email TEXT, n INTEGER) MASK ('$.email' AS HASH)")
+        server.sql("CREATE SOURCE shop FROM db('public.*')")
+        for table in "users", "items":
+            count_becomes(server, table, 1)
+        (state, error), = server.sql("SELECT state, error FROM sys.source_tables WHERE target = 'public.backup'")
+        assert state == "skipped" and "masked values of users" in error
+        server.sql(error[error.index("CREATE TABLE"):] + " MASK ('$.email' AS HASH)")
+        server.sql("RESUME SOURCE shop")
+        count_becomes(server, "backup", 1)
+        assert not files_having(b"SECRET", server.data)

@@ -143,10 +143,20 @@ Status check_no_masked_table(const catalog::CatalogSnapshot& present, const Defi
 }
 
 Error new_beside_mask(const Definition& source, const FoundTable& table, const std::string& masked) {
-    return make_error(Errc::conflict, "it is new, and may have the masked values of ", masked,
+    return make_error(Errc::conflict, "it may have the masked values of ", masked,
                       ". Create its mirror yourself, with a MASK if it needs one, and then RESUME SOURCE ",
                       sql::quoted_if_needed(source.said.name), ": CREATE TABLE ", sql::quoted_if_needed(table.relation),
                       ' ', table.columns, " FOLLOW MIGRATIONS ON");
+}
+
+// Whether `table` has the first columns of `original`, among them one that is masked, as a backup of it would.
+bool looks_like_copy(const FoundTable& table, const record::Schema& schema, const FoundTable& original,
+                     const record::Schema& masked) {
+    const auto is_shared_and_masked = [&](const record::Column& column) {
+        return sql::is_masked(masked.masks, column) && schema.column(column.name) >= 0;
+    };
+    return original.columns.starts_with(table.columns.substr(0, table.columns.rfind("PRIMARY KEY ("))) &&
+           std::ranges::any_of(masked.columns, is_shared_and_masked);
 }
 
 // It checks all tables before it creates the first mirror. One that is not named is skipped if it cannot have any.
@@ -160,6 +170,7 @@ Status open_first_mirrors(const Parts& parts, const Definition& source, std::vec
     std::map<std::string, std::string> targets;  // by the mirror's name in lower case
     std::vector<std::pair<FoundTable*, sql::CreateStream>> missing;
     std::string masked;  // a masked mirror of an earlier source, which may have skipped the tables that have none
+    std::vector<std::pair<const FoundTable*, record::StreamPtr>> masked_mirrors;
     for (FoundTable& table : tables) {
         if (!table.error.empty()) continue;
         if (const auto [other, is_new] = targets.emplace(lower_ascii(table.relation), table.target); !is_new)
@@ -173,9 +184,14 @@ Status open_first_mirrors(const Parts& parts, const Definition& source, std::vec
         const record::StreamPtr taken = plan ? parts.catalog.snapshot()->stream(table.relation) : nullptr;
         if (taken == nullptr || !taken->is_table() || taken->schema.masks.empty() || source.has_into()) continue;
         if (masked.empty() && TRY(has_rows(parts, taken->name))) masked = taken->name;
+        masked_mirrors.emplace_back(&table, taken);
     }
-    for (const auto& [table, create] : missing)
-        if (!masked.empty() && !table->is_named) table->error = new_beside_mask(source, *table, masked).detail;
+    for (const auto& [table, create] : missing) {
+        std::string original = masked;
+        for (const auto& [found, mirror] : masked_mirrors)
+            if (looks_like_copy(*table, create.schema, *found, mirror->schema)) original = mirror->name;
+        if (!original.empty() && !table->is_named) table->error = new_beside_mask(source, *table, original).detail;
+    }
     for (const auto& [table, create] : missing)
         if (const Status clear = check_no_masked_table(*parts.catalog.snapshot(), source, create, *table, tables);
             !clear)
