@@ -20,6 +20,11 @@ void convert(const adapters::DatabaseRow& row) {
             adapters::append_postgres_json(json, adapters::PostgresType::named(type), cell.text);
             require(json.find('\n') == std::string::npos);
         }
+    for (const adapters::DatabaseCell& cell : row)
+        for (const char* type : {"money", "interval"})
+            require(adapters::mirror_form_of({"c", 0, -1, type})
+                        .to_number(cell.text)
+                        .json.find_first_not_of("-.0123456789") == std::string::npos);
 }
 
 }  // namespace

@@ -9,8 +9,13 @@
 
 namespace weir::adapters {
 
+// The format that has brought LOCAL has also brought these types.
+const std::string& MirrorForm::type_in(Format created_in) const {
+    return to_number && created_in >= since::local_timestamps ? number_type : type;
+}
+
 std::string MirrorForm::declared_type(Format created_in) const {
-    if (created_in < since::local_timestamps) return type;
+    if (created_in < since::local_timestamps || to_number) return type_in(created_in);
     return integer_bits != 0 ? concat(type, " BITS ", int{integer_bits}) : is_local ? type + " LOCAL" : type;
 }
 

@@ -16,6 +16,12 @@
 
 namespace weir::adapters {
 
+// An amount of money or a length of time, as a JSON number.
+struct CellNumber {
+    std::string json;      // empty: the cell has none
+    bool is_exact = true;  // otherwise it is only the nearest value
+};
+
 // A column's type in a mirror, and how its cells are converted to JSON. Without `to_json`, they become JSON strings.
 struct MirrorForm {
     std::string type = {};  // such as "DECIMAL(12, 2)"
@@ -27,9 +33,13 @@ struct MirrorForm {
     // What PostgreSQL's clients need to see the database's own type: as in record::Column.
     std::uint8_t integer_bits = 0;
     bool is_local = false;
+    // For cells whose text does not compare as their value does. Events and TEXT columns get that text.
+    std::string number_type = {};
+    std::function<CellNumber(std::string_view cell)> to_number = {};
 
-    // `type` with those two, for a new column of a mirror whose source was created in this format.
-    std::string declared_type(Format created_in) const;
+    // The type of a new column of a mirror whose source was created in this format.
+    const std::string& type_in(Format created_in) const;
+    std::string declared_type(Format created_in) const;  // with BITS or LOCAL
 
     void append_json(std::string& out, std::string_view cell) const;  // on one line
 };

@@ -139,6 +139,9 @@ Result<std::unique_ptr<PostgresReader>> PostgresReader::open(const connection::C
     std::unique_ptr<PostgresReader> reader(new PostgresReader(connection, std::move(slot), publication, run));
     reader->sql_ = TRY(connect_client(connection, false));
     TRY(check_own_session(connection, *reader->sql_));
+    const Texts money = TRY(reader->sql_->run("SELECT current_setting('lc_monetary'), scale(0::money::numeric)"));
+    reader->money_locale_ = money.at(0);
+    reader->money_places_ = leading_number<int>(money.at(1));
     TRY(reader->apply_settings(*reader->sql_, false));
     reader->version_ = leading_number<int>(TRY(reader->sql_->run("SHOW server_version_num"))[0]);
     return reader;
@@ -146,7 +149,9 @@ Result<std::unique_ptr<PostgresReader>> PostgresReader::open(const connection::C
 
 Status PostgresReader::apply_settings(PostgresClient& client, bool replicates) const {
     // Other sessions queue behind one that waits for a lock. A new slot only waits for transactions to end, and must.
+    // lc_monetary decides how many places an amount has, so a reload of the server's settings must not change it.
     TRY(client.run_script(concat(reader_settings, in_sql_quotes(application_, '\''),
+                                 "; SET lc_monetary = ", in_sql_quotes(money_locale_, '\''),
                                  "; SET lock_timeout = ", replicates ? "0" : "'100ms'")));
     return {};
 }

@@ -154,8 +154,10 @@ class PostgresReader {
 
     const connection::Connection connection_;
     const std::string slot_, publication_, application_;
-    int version_ = 0;       // of the server
-    std::string database_;  // as in PostgresTable
+    int version_ = 0;           // of the server
+    std::string database_;      // as in PostgresTable
+    std::string money_locale_;  // lc_monetary when it was opened
+    int money_places_ = 0;
     std::unique_ptr<PostgresClient> sql_, replication_;
     std::map<std::uint32_t, std::string> type_names_;
     std::string scratch_;

@@ -1,6 +1,7 @@
 #include "adapters/postgres_rows.h"
 
 #include "base/encodings.h"
+#include "base/number_text.h"
 #include "base/wire.h"
 #include "record/json_string.h"
 
@@ -9,6 +10,8 @@
 #include <charconv>
 #include <cstdio>
 #include <cstring>
+#include <iterator>
+#include <optional>
 #include <utility>
 
 namespace weir::adapters {
@@ -64,6 +67,47 @@ void append_array_json(std::string& out, PostgresType::Kind kind, std::string_vi
                 append_scalar_json(out, kind, word);
         }
     }
+}
+
+// Every locale writes all places of an amount, and marks a negative one with a minus sign or parentheses.
+CellNumber number_of_money(std::string_view text, std::size_t places) {
+    std::string digits;
+    std::ranges::copy_if(text, std::back_inserter(digits), [](char c) { return c >= '0' && c <= '9'; });
+    if (digits.size() <= places) return {};
+    if (places > 0) digits.insert(digits.size() - places, ".");
+    return {concat(text.find_first_of("-(") == std::string_view::npos ? "" : "-", digits)};
+}
+
+// The milliseconds of "P1Y-2M3DT4H5M-6.5S". A month has 30 days, as it has when PostgreSQL compares intervals.
+CellNumber number_of_interval(std::string_view text) {
+    constexpr std::int64_t day_ms = 86'400'000, rounded_ms_min = 10;  // as for the doubt lost_digits
+    constexpr std::array<std::int64_t, 6> unit_ms{360 * day_ms, 30 * day_ms, day_ms, 3'600'000, 60'000, 1000};
+    constexpr std::string_view units = "YMDHMS";
+    if (!text.starts_with('P')) return {};  // infinity
+    text.remove_prefix(1);
+    std::int64_t ms = 0, rest_us = 0;
+    bool has_months = false;
+    for (std::size_t unit = 0; !text.empty(); unit++) {
+        if (text.starts_with('T')) unit = units.find('H'), text.remove_prefix(1);
+        const std::size_t end = text.find_first_of(units);
+        if (end == std::string_view::npos) return {};
+        unit = units.find(text[end], unit);
+        const std::string_view number = text.substr(0, end), whole = number.substr(0, number.find('.'));
+        const std::optional<std::int64_t> count = number_from<std::int64_t>(whole);
+        std::int64_t part_ms = 0;
+        if (unit == std::string_view::npos || !count || __builtin_mul_overflow(*count, unit_ms.at(unit), &part_ms) ||
+            __builtin_add_overflow(ms, part_ms, &ms))
+            return {};
+        has_months |= unit < units.find('D');
+        if (whole.size() < number.size()) {
+            const std::string places = concat(number.substr(whole.size() + 1), "000000").substr(0, 6);
+            rest_us = leading_number<std::int64_t>(places) * (whole.starts_with('-') ? -1 : 1);
+        }
+        text.remove_prefix(end + 1);
+    }
+    if (__builtin_add_overflow(ms, (rest_us + (rest_us < 0 ? -500 : 500)) / 1000, &ms)) return {};
+    const bool loses_digits = rest_us % 1000 != 0 && ms > -rounded_ms_min && ms < rounded_ms_min;
+    return {std::to_string(ms), !has_months && !loses_digits};
 }
 
 // As WireReader, in network byte order.
@@ -169,19 +213,30 @@ void append_postgres_json(std::string& out, PostgresType type, std::string_view 
     record::append_json_string(text, out);
 }
 
-MirrorForm mirror_form_of(const DatabaseColumn& column) {
+MirrorForm mirror_form_of(const DatabaseColumn& column, int money_places) {
     const PostgresType type = PostgresType::named(column.type_name);
-    return {.type = mirrored_type(column),
-            .to_json = [type](std::string& out, std::string_view cell) { append_postgres_json(out, type, cell); },
-            .is_array = type.is_array,
-            .is_json = type.kind == PostgresType::Kind::json,
-            .is_time = type.kind == PostgresType::Kind::time && !type.is_array,
-            .is_decimal = column.type_name == "numeric",
-            .is_padded = column.type_name == "bpchar",
-            .integer_bits = static_cast<std::uint8_t>(column.type_name == "int2"   ? 16
-                                                      : column.type_name == "int4" ? 32
-                                                                                   : 0),
-            .is_local = column.type_name == "timestamp"};
+    MirrorForm form{
+        .type = mirrored_type(column),
+        .to_json = [type](std::string& out, std::string_view cell) { append_postgres_json(out, type, cell); },
+        .is_array = type.is_array,
+        .is_json = type.kind == PostgresType::Kind::json,
+        .is_time = type.kind == PostgresType::Kind::time && !type.is_array,
+        .is_decimal = column.type_name == "numeric",
+        .is_padded = column.type_name == "bpchar",
+        .integer_bits = static_cast<std::uint8_t>(column.type_name == "int2"   ? 16
+                                                  : column.type_name == "int4" ? 32
+                                                                               : 0),
+        .is_local = column.type_name == "timestamp"};
+    if (column.type_name == "money") {
+        form.number_type = concat("DECIMAL(19, ", money_places, ')');
+        form.to_number = [money_places](std::string_view cell) {
+            return number_of_money(cell, static_cast<std::size_t>(money_places));
+        };
+    } else if (column.type_name == "interval" && !column.is_key) {  // rounding could make two keys one
+        form.number_type = "INTERVAL";
+        form.to_number = number_of_interval;
+    }
+    return form;
 }
 
 Status parse_wal_message(std::string_view bytes, LogMessage& message) {

@@ -1,6 +1,6 @@
 // PostgreSQL's rows as a source gets them: the messages of logical replication, and their values as
 // JSON. It follows "Logical Replication Message Formats" in PostgreSQL's manual, for version 1 of pgoutput. Values are
-// text, with DateStyle ISO, TimeZone UTC and bytea_output hex. Pure functions.
+// text, with DateStyle ISO, IntervalStyle iso_8601, TimeZone UTC and bytea_output hex. Pure functions.
 #pragma once
 
 #include "adapters/database_rows.h"
@@ -15,7 +15,8 @@ namespace weir::adapters {
 
 // The type that holds the column's values here, such as "DECIMAL(12, 2)". A key that it would round is TEXT.
 std::string mirrored_type(const DatabaseColumn& column);
-MirrorForm mirror_form_of(const DatabaseColumn& column);  // `type_name` must be a name for PostgresType::named()
+// `type_name` must be a name for PostgresType::named(). `money_places`: those of the session's lc_monetary.
+MirrorForm mirror_form_of(const DatabaseColumn& column, int money_places = 2);
 // Appends a value on one line. What JSON has no form for, such as NaN, becomes a string.
 void append_postgres_json(std::string& out, PostgresType type, std::string_view text);
 

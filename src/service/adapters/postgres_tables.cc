@@ -269,7 +269,7 @@ Status PostgresReader::describe_in_snapshot(PostgresTable& table, const std::str
         table.columns.push_back({row[0], type_id, leading_number<std::int32_t>(row[2]), TRY(type_name(type_id)), is_key,
                                  leading_number<std::int32_t>(row[3]), leading_number<std::uint32_t>(row[6]),
                                  row[7] == "t"});
-        table.columns.back().mirrored = mirror_form_of(table.columns.back());
+        table.columns.back().mirrored = mirror_form_of(table.columns.back(), money_places_);
         if (!row[10].empty()) table.columns.back().missing = row[10].substr(1);
     }
     if (!table.fault.empty()) return {};

@@ -194,7 +194,7 @@ def values_of_types(t):
     t.there(row.format(2))
     want = ('{"id":1234567890123456789012345%d,"at":"2026-03-05T08:15:00.123456Z","n":1234567890123456789012345678.91,'
             '"f":0.1,"ts":"2026-03-05T08:15:00.000001Z","d":"2026-03-05","ok":true,"a":["a \\"b\\"",null,"NULL",""],'
-            '"m":[[9007199254740993],[null]],"j":{"a": 1},"b":"AP8=","e":"ok","i":"P1DT2H"}')
+            '"m":[[9007199254740993],[null]],"j":{"a": 1},"b":"AP8=","e":"ok","i":93600000}')
     becomes(lambda: t.here('SELECT _value FROM "@ (changes)" ORDER BY _offset'), [[want % 1], [want % 2]], "the rows")
     assert t.here('SELECT id, at FROM @ ORDER BY id') == [
         [int(f"1234567890123456789012345{last}"), "2026-03-05T08:15:00.123456Z"] for last in (1, 2)]

@@ -14,7 +14,7 @@ def same_rows(server_settings: list[str], role_settings: list[str]) -> None:
     """The source logs in as `weir`, and the rows are compared as `postgres`. A piece has 256 rows."""
     def agrees() -> None:
         there = postgres.table("SELECT k::text, round(f * 3)::int, (f = round(f * 3) / 3)::int, "
-                               "upper(encode(b, 'hex')), extract(epoch FROM at)::int, 'P-1DT2H', "
+                               "upper(encode(b, 'hex')), extract(epoch FROM at)::int, -79200000, "
                                "to_char(d, 'YYYY-MM-DD') FROM shop.a")
         read = ("SELECT k, CAST(round(f * 3) AS INTEGER), CAST(f = round(f * 3) / 3.0 AS INTEGER), hex(b), "
                 "CAST(extract(epoch FROM at) AS INTEGER), i, to_char(d, 'YYYY-MM-DD') FROM shop_a")

@@ -41,6 +41,27 @@ TEST_CASE("PostgreSQL's values become JSON with all their digits") {
     f("_int4", "{}", "[]");
 }
 
+TEST_CASE("PostgreSQL's money and intervals become numbers") {
+    const auto f = [](const char* type, int money_places, std::string_view text, const char* want, bool is_exact) {
+        const CellNumber number = mirror_form_of({"c", 0, -1, type}, money_places).to_number(text);
+        CHECK(number.json == want);
+        CHECK(number.is_exact == is_exact);
+    };
+    f("money", 2, "-$1,234.50", "-1234.50", true);
+    f("money", 2, "1.234,50 €", "1234.50", true);
+    f("money", 2, "(HK$0.05)", "-0.05", true);
+    f("money", 0, "￥1,234", "1234", true);
+    f("money", 3, "د.ك. 1,234.500-", "-1234.500", true);
+    f("interval", 2, "PT0S", "0", true);
+    f("interval", 2, "P1DT-1H-1M-0.0105S", "82739989", true);
+    f("interval", 2, "PT0.0099S", "10", true);
+    f("interval", 2, "PT0.0094S", "9", false);
+    f("interval", 2, "P1MT1M", "2592060000", false);
+    f("interval", 2, "P999999999999Y", "", true);
+    f("interval", 2, "infinity", "", true);
+    CHECK(!mirror_form_of({"c", 0, -1, "interval", true}).to_number);
+}
+
 TEST_CASE("a mirror's key keeps all digits") {
     const auto f = [](const char* type, std::int32_t modifier, const char* want, const char* of_key) {
         CHECK(mirrored_type({"c", 0, modifier, type, false}) == want);

@@ -50,6 +50,7 @@ std::string missing_value_clause(const DatabaseColumn& column, const std::string
     constexpr std::size_t missing_bytes_max = 1024;
     if (!column.missing || column.missing->size() > missing_bytes_max) return {};
     const std::string& text = *column.missing;
+    if (type == column.mirrored.number_type) return {};
     if (column.mirrored.is_padded && text.ends_with(' ')) return {};  // some sources trim it
     std::string json;
     column.mirrored.append_json(json, text);
@@ -168,7 +169,7 @@ class MirrorPlanner {
 
     void add_pair(const DatabaseColumn& column) {
         Pair pair{column};
-        pair.type = column.mirrored.type;
+        pair.type = column.mirrored.type_in(options_.created_in);
         if (const auto old = std::ranges::find(before_, column.number, &MirroredColumn::number); old != before_.end()) {
             pair.old = &*old;
             pair.own = own_of(*old);

@@ -117,7 +117,7 @@ Status switch_staged_columns(FollowedTable& table) {
         clauses.push_back(concat("RENAME COLUMN ", sql::quoted_name(filled->name), " TO ", name));
         column.path = staged.path;
         column.own_number = 0;
-        column.type = table.source->columns[staged.column].mirrored.type;
+        column.type = table.source->columns[staged.column].mirrored.type_in(table.job.definition.created_in);
     }
     TRY(save_planned_columns(table, columns, table.state.masks));
     if (const std::string refusal = TRY(try_alter(table, clauses, {}, false)); !refusal.empty())

@@ -40,7 +40,9 @@ std::vector<std::size_t> successors_of(const std::vector<MirroredColumn>& before
     for (std::size_t at = 0; at < now.size(); at++) {
         const bool is_kept = std::ranges::count(before, now[at].number, &MirroredColumn::number) > 0;
         kept_before -= is_kept ? 1 : 0;
-        if (is_kept || now[at].mirrored.type != before[was].type) continue;
+        const adapters::MirrorForm& form = now[at].mirrored;
+        const bool has_type = form.type == before[was].type || (form.to_number && form.number_type == before[was].type);
+        if (is_kept || !has_type) continue;
         if (at == was || (at > 0 && was > 0 && now[at - 1].number == before[was - 1].number)) exact.push_back(at);
         if (kept_before == 0) between.push_back(at);
     }

@@ -32,6 +32,13 @@ std::string end_of_time(const record::Column& column, bool is_first) {
     return is_first ? R"("0001-01-01T00:00:00Z")" : concat(R"("9999-12-31T23:59:59)", fraction, "Z\"");
 }
 
+// A column that was declared otherwise, such as TEXT, gets the database's text.
+bool takes_cell_number(const record::Column& column, const adapters::MirrorForm& form) {
+    if (!form.to_number) return false;
+    if (form.number_type == "INTERVAL") return column.declared_type() == "INTERVAL";
+    return column.written_type() == record::ColumnType::real;
+}
+
 }  // namespace
 
 void append_object(std::string& out, const Members& members) {
@@ -92,6 +99,7 @@ void MirrorRows::add_field(const record::Column& column, const adapters::MirrorF
                 is_nested && column.type == record::ColumnType::text ? adapters::MirrorForm() : form,
                 std::ranges::count(mirror_->primary_key, index) > 0};
     field.is_time = form.is_time && !end_of_time(column, true).empty();
+    field.is_number = takes_cell_number(column, form);
     record::append_json_string(column.path[0].name, field.label);
     field.label += ':';
     fields_.push_back(std::move(field));
@@ -115,6 +123,14 @@ void MirrorRows::read(const adapters::DatabaseRow& row, const Cells& cells, Memb
             !record::parse_time_literal(cell.text.substr(0, 10))) {
             table_.zero_dates.insert(table_.state.columns[source_columns_[f]].path);
             cell = {};
+        }
+        // One that is not exact goes on as text, so that the column rejects it and fit() reports it.
+        if (fields_[f].is_number && cell.state == State::text) {
+            const adapters::CellNumber number = fields_[f].form.to_number(cell.text);
+            if (number.is_exact && !number.json.empty()) {
+                members[f] = fields_[f].label + number.json;
+                continue;
+            }
         }
         if (fields_[f].is_time && cell.text.ends_with(" BC"))  // the decoder would take that for a zone
             members[f] = fields_[f].label + R"("-infinity")";
@@ -211,10 +227,16 @@ bool MirrorRows::replace_value(Members& members, const record::Rejection& reject
     const record::Column& column = mirror_->schema.columns[fields_[at].column];
     const bool is_time = rejection.reason == record::Reject::wrong_type && fields_[at].is_time;
     std::string value = is_time ? end_of_time(column, value_of(at) == R"("-infinity")") : "";
+    std::string why = rejection.message;
+    if (fields_[at].is_number && column.subtype == record::Subtype::interval && value_of(at).starts_with('"')) {
+        value = fields_[at].form.to_number(value_of(at).substr(1, value_of(at).size() - 2)).json;
+        why = concat("the INTERVAL ", column.name, " holds whole milliseconds and no months, so ", value_of(at),
+                     " does not fit. To keep such values, drop the column here and add it as TEXT");
+        if (fitted_.faults.empty()) fitted_.first_rejection = why;
+    }
     if (value.empty() || value == value_of(at)) value = "null";
     members[at] = fields_[at].label + value;
-    fitted_.faults.push_back(
-        {column.number, concat("column ", column.name, " became ", value, ": ", rejection.message)});
+    fitted_.faults.push_back({column.number, concat("column ", column.name, " became ", value, ": ", why)});
     return true;
 }
 

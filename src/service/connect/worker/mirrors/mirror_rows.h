@@ -84,8 +84,9 @@ class MirrorRows {
         std::string label;       // "path":
         adapters::MirrorForm form = {};
         bool is_key = false;
-        bool is_time = false;  // on both sides, and no array
-        bool trims = false;    // the padding of char(n)
+        bool is_time = false;    // on both sides, and no array
+        bool is_number = false;  // it gets the number of MirrorForm::to_number
+        bool trims = false;      // the padding of char(n)
     };
 
     Status open_mirror();
