@@ -188,24 +188,3 @@ def kept(t):
 
 def test_mirror_renames_copy_into_a_stream_only_for_a_reader_that_needs_it():
     side_by_side(counted, kept)
-
-
-def rewritten(t):
-    t.there("CREATE TYPE @_mood AS ENUM ('ok'); CREATE TABLE @ (id int PRIMARY KEY, a text, m @_mood);"
-            "INSERT INTO @ VALUES (1, 'x', 'ok')")
-    t.here("CREATE STREAM @ " + CHANGES)
-    t.begin()
-    t.there("ALTER TYPE @_mood ADD VALUE 'bad'")
-    assert copies_after(t, "ALTER a SET DEFAULT ''") == 1
-    assert copies_after(t, "CLUSTER ON @_pkey; CLUSTER @_") == 1
-    seen = [("r", None, {"id": 1, "a": "x", "m": "ok"}), ("r", None, {"id": 1, "a": "X", "m": "ok"})]
-    t.there("ALTER TABLE @__ ALTER a TYPE text USING upper(a)")
-    t.has_events(*seen)
-    t.there("ALTER TYPE @_mood RENAME VALUE 'ok' TO 'fine'")
-    t.has_events(*seen, ("r", None, {"id": 1, "a": "X", "m": "fine"}))
-    t.here("ALTER SOURCE @ ON MIGRATION CONTINUE")
-    assert copies_after(t, "ALTER a TYPE text USING lower(a)") == 3
-
-
-def test_a_stream_of_changes_gets_the_values_that_a_migration_rewrites():
-    side_by_side(rewritten)

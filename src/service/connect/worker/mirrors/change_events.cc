@@ -49,11 +49,9 @@ Status ChangeEvents::inspect(std::shared_ptr<const adapters::DatabaseTable> now)
     has_fields_ = false;
     TRY(follow_masks());
     std::uint32_t& copied = table_.job.progress.slot.copied;
-    const bool copies_migrated = table_.job.definition.said.copies_migrated.value_or(true);
-    if (copied != 0 && needs_copy() && (!copies_migrated || TRY(is_mere_rename()))) copied = version();
-    if (TRY(parts_.database.notice_silent_changes(table_, {})).needs_copy && copies_migrated &&
-        table_.job.definition.said.from != sql::ChangeConnector::From::now)
-        copied = 0;
+    if (copied != 0 && needs_copy() &&
+        (!table_.job.definition.said.copies_migrated.value_or(true) || TRY(is_mere_rename())))
+        copied = version();
     table_.state.columns.clear();
     for (const adapters::DatabaseColumn& column : table_.source->columns)
         table_.state.columns.push_back({column.number, column.name, column.type_id, "", ""});
