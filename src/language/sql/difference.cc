@@ -170,6 +170,20 @@ class StreamComparison {
         return !clauses.empty();
     }
 
+    // Whether a stored column that reads its own name would not get the member `name` from a rename.
+    bool cannot_read_new_name(std::size_t index, const std::string& name) const {
+        const auto reads_own_name = [](const record::Column& one) { return one.has_path(member_path(one.name).steps); };
+        const record::Column& column = stored_.schema.columns[index];
+        const record::ColumnPath member = member_path(name);
+        if (!reads_own_name(column) || column.has_path(member.steps) || !column.earlier_paths.empty()) return false;
+        for (const record::Column& other : stored_.schema.columns)
+            for (const record::ColumnPath& read : other.paths())
+                if (!read.steps.empty() && paths_overlap(read.steps, member.steps) &&
+                    !(read == member && reads_own_name(other)))
+                    return true;
+        return !further_path_fault(column, member, stored_.schema.masks).empty();
+    }
+
     // A column whose name is needed gets another one first.
     bool propose_renames() {
         record::Schema now = stored_.schema;
@@ -190,6 +204,11 @@ class StreamComparison {
             }
             rename(partners_[w], name);
         }
+        // Such a rename is refused unless it confirms the old path, which the file has done.
+        for (std::size_t c = 0; c < now.columns.size(); ++c)
+            if (const record::Column& column = now.columns[c]; cannot_read_new_name(c, column.name))
+                clauses.push_back(concat("ALTER COLUMN ", quoted_if_needed(column.name), " ADD FROM ",
+                                         quote_string(column.path_text)));
         propose(clauses);
         return !clauses.empty();
     }

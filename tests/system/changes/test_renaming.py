@@ -86,7 +86,7 @@ def test_renaming_says_why_it_does_not_add_the_name():
         server.sql("CREATE MATERIALIZED VIEW v AS SELECT sum(a) AS a FROM s")
         send(server, "s", {"a": 1}, {"x": 10})
         assert warnings_of(server, "ALTER STREAM s RENAME a TO x") == ""
-        assert "has a MASK that the column does not have" in warnings_of(server, "ALTER STREAM s RENAME b TO secret")
+        assert "has a MASK that the column does not have" in refusal(server, "ALTER STREAM s RENAME b TO secret")
         assert "contains the other" in refusal(server, "ALTER STREAM s ALTER x ADD FROM '$.a.b'")
         assert server.sql("SELECT sum(x) FROM s") == [[1]]
         server.sql("ALTER STREAM s ALTER x ADD FROM '$.x'")
@@ -95,6 +95,37 @@ def test_renaming_says_why_it_does_not_add_the_name():
         assert server.sql("SELECT sum(x), (SELECT a FROM v) FROM s") == [[111, 101]]
         assert "12" not in server.sql("SELECT d FROM s WHERE x = 100")[0][0]
         doctor(server)
+
+
+def test_renaming_is_refused_if_the_column_could_not_read_its_new_name():
+    columns = "(k INTEGER{}, km INTEGER, trip INTEGER FROM '$.distance', car TEXT FROM '$.user.car')"
+    with Server() as server:
+        for kind, name, key in ("STREAM", "s", ""), ("TABLE", "t", " PRIMARY KEY"):
+            server.sql(f"CREATE {kind} {name} {columns.format(key)}")
+            server.sql(f"CREATE MATERIALIZED VIEW {name}_sum AS SELECT sum(km) AS total FROM {name}")
+            send(server, name, {"k": 1, "km": 1})
+            alter = f"ALTER {kind} {name} RENAME COLUMN"
+            assert "column car reads '$.user.car'" in refusal(server, f'{alter} km TO "user"')
+            said = refusal(server, f"{alter} km TO distance")
+            assert "column trip reads '$.distance'" in said, said
+            server.sql(said[said.index(alter):])
+            server.sql(f'{alter} car TO "user"')  # it was declared with its FROM, so its name does not matter
+            send(server, name, {"k": 2, "km": 2, "distance": 20, "user": {"car": "a"}}, {"k": 3, "distance": 30})
+            assert server.sql(f"SELECT * FROM {name} ORDER BY k") == [
+                [1, 1, None, None], [2, 2, 20, "a"], [3, None, 30, None]]
+            becomes(lambda: server.sql(f"SELECT total FROM {name}_sum"), [[3]], "the view")
+
+
+def test_renaming_in_a_file_confirms_the_old_path():
+    before = "CREATE STREAM s (km INTEGER, trip INTEGER FROM '$.distance')"
+    after = before.replace("km INTEGER", "distance INTEGER FROM '$.km'")
+    with Server() as server:
+        applies(server, before)
+        assert applies(server, after) == [
+            "ALTER STREAM s RENAME COLUMN km TO distance, ALTER COLUMN distance ADD FROM '$.km'"]
+        assert applies(server, after) == []
+        send(server, "s", {"km": 1, "distance": 10})
+        assert server.sql("SELECT distance, trip FROM s") == [[1, 10]]
 
 
 def test_renaming_keeps_the_rows_of_a_table_and_of_its_sink():

@@ -113,6 +113,20 @@ Error too_many_paths_error(const record::Stream& stream, const record::Schema& n
                       masks.empty() ? "" : concat("; ", alter_words(stream), " ADD", masks));
 }
 
+Error unread_name_error(const record::Stream& stream, const record::Column& column, std::string_view why) {
+    const std::string& old = earlier_name(stream, column);
+    const std::string name = sql::quoted_if_needed(column.name);
+    // With earlier paths, that ADD FROM could change the values of stored events.
+    const std::string keeping =
+        !column.earlier_paths.empty()
+            ? ""
+            : concat(". If the senders keep the old name, confirm that with its path: ", alter_words(stream),
+                     " RENAME COLUMN ", sql::quoted_if_needed(old), " TO ", name, ", ALTER COLUMN ", name, " ADD FROM ",
+                     sql::quote_string(column.path_text));
+    return make_error(Errc::conflict, "column ", old, " could not read events with the new name ", column.name,
+                      ", because ", why, ". Remove that cause, or choose another name", keeping);
+}
+
 // A mask applies when an event arrives, so a path that gets one now may have clear values in stored events.
 std::string warning_of_clear_values(const StoredPaths& stored, const record::Stream& stream, const record::Column& now,
                                     const record::ColumnPath& path) {
@@ -204,7 +218,18 @@ class NewNames {
                                       ", and not ", sql::quote_string(path.text), ", because ", why));
         if (sql::is_masked(renamed_.masks, column) && count_masks_at(renamed_, path) == 0 && !is_mirror)
             return unmasked_name_error(stream_, renamed_, column, why);
+        if (!is_mirror && goes_by_name(column)) return unread_name_error(stream_, column, why);
         return {};
+    }
+
+    // Whether senders would follow the rename: the column has read its own name, and the statement gives it no path.
+    bool goes_by_name(const record::Column& column) const {
+        const auto gives_path = [&column](const PathChange& change) {
+            return (change.kind == PathChange::Kind::source || change.kind == PathChange::Kind::path) &&
+                   sql::same_word(change.name, column.name);
+        };
+        return column.has_path(sql::member_path(earlier_name(stream_, column)).steps) &&
+               std::ranges::none_of(alter_.changes, gives_path);
     }
 
     // A column that does not read its own name was declared with its FROM, so it gives up nothing.

@@ -15,7 +15,7 @@ std::optional<record::Schema> schema_after(const record::Stream& stream, const s
 
 // Adds the clauses by which a renamed column also reads its new name, and stops reading an old name that another column
 // gets. Stored events keep their values. Returns a warning for each column that cannot read its name alone.
-// Errors: conflict, if that is a masked column.
+// Errors: conflict, if that column is masked, or has read its old name and gets no path from the statement.
 Result<Warnings> add_paths_of_new_names(const Run& run, sql::AlterStream& alter);
 
 // Counts the stored values that SET FROM hides, and those that ADD FROM reveals after flows have read their events.
