@@ -83,7 +83,7 @@ CREATE MATERIALIZED VIEW copied AS SELECT n FROM one REFRESH EVERY 1h;
 DROP VIEW one;
 --> warning: this breaks materialized view copied
 CREATE MATERIALIZED VIEW one AS SELECT n FROM copied REFRESH EVERY 1h;
-SELECT n FROM one;
+SELECT n FROM one ALLOW STALE;
 --> n
 --> 1
 

@@ -87,6 +87,32 @@ def test_refresh_that_fails_keeps_the_rows_and_says_so():
         assert b"breaks materialized view v" in server.sql_answer("ALTER TABLE t DROP COLUMN events")[2]
 
 
+@pytest.mark.parametrize("query, change, cure", [
+    ("SELECT g, events FROM t", "ALTER TABLE t ALTER COLUMN events TYPE REAL", "ALTER MATERIALIZED VIEW v REBUILD"),
+    ("SELECT * FROM t", "ALTER TABLE t DROP COLUMN events", "ALTER MATERIALIZED VIEW v REBUILD"),
+    ("SELECT g FROM t WHERE events > 0", "ALTER TABLE t DROP COLUMN events",
+     "CREATE OR REPLACE MATERIALIZED VIEW v AS SELECT g FROM t REFRESH EVERY 1h"),
+    ("SELECT g FROM plain", "DROP VIEW plain", "CREATE VIEW plain AS SELECT g FROM t")])
+def test_refresh_whose_query_is_refused_stops_its_readers(query, change, cure):
+    with Server() as server:
+        server.sql(TABLE)
+        server.sql("INSERT INTO t VALUES (1, 1)")
+        server.sql("CREATE VIEW plain AS SELECT g FROM t")
+        create(server, "v", query, "1h")
+        server.sql("CREATE MATERIALIZED VIEW above AS SELECT sum(g) AS g FROM v")
+        server.sql(change)
+        server.sql("INSERT INTO t (g) VALUES (2)")
+        refusal(server, "REFRESH MATERIALIZED VIEW v")
+        for name in "v", "above":
+            has_health(server, name, "stopped")
+            assert "its query is refused" in refusal(server, f"SELECT g FROM {name}")
+            gives(server, f"SELECT sum(g) FROM {name} ALLOW STALE", [[1]])
+        server.sql(cure)
+        server.sql("REFRESH MATERIALIZED VIEW v")
+        has_health(server, "above", "current")
+        gives(server, "SELECT g FROM above", [[3]])
+
+
 def test_refresh_that_is_slow_is_behind_and_ends_with_its_view():
     with Server() as server:
         server.sql(TABLE)
@@ -376,7 +402,7 @@ def test_refresh_respects_scopes():
         create(shop, "shop_own", "SELECT * FROM shop_plain", "1h")
         ops.sql(f"CREATE OR REPLACE VIEW shop_plain AS {both}")
         assert "reads other tables" in shop.attempt("REFRESH MATERIALIZED VIEW shop_own")[1]
-        assert shop.sql("SELECT * FROM shop_own") == []
+        assert shop.sql("SELECT * FROM shop_own ALLOW STALE") == []
 
 
 def test_refresh_goes_on_after_an_undo():

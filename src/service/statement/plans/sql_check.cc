@@ -58,19 +58,6 @@ Status works_as_it_is(SqlCheck& check, sql::BoundSql text, const sql::Renaming& 
     return Error{Errc::conflict, "a * now gives a column another name. List the columns to keep their names"};
 }
 
-// Predicts whether the next run accepts the query and the types of its result.
-Status refreshed_view_works(SqlCheck& check, const sql::CreateView& view) {
-    TRY(check.works(apply::binding_of_refreshed(view)));
-    const std::vector<sql::Printed> columns = sql::notes_in(view, sql::printed_result);
-    const bool is_old = view.semantics < since::corrected_results;
-    const auto query = sql::rewrite_query(query_as_it_runs(view.query.sql, is_old),
-                                          [&check](std::string_view name) { return check.relations.find(name); });
-    if (!query || query.value().column_types.size() != columns.size()) return {};
-    for (std::size_t c = 0; c < columns.size(); ++c)
-        TRY(check_result_type(view, c, columns[c].type, query.value().column_types[c]));
-    return {};
-}
-
 std::map<std::string, Status> check_refreshed_views(SqlCheck& check) {
     std::map<std::string, Status> found;
     for (const auto& [name, view] : check.definitions().views) {
@@ -200,6 +187,18 @@ bool SqlCheck::complete(apply::StoredSql& object) {
 
 Status plain_view_works(const Context& context, const std::string& name) {
     return SqlCheck(context).works({.sql = {}, .tables = {{name}}});
+}
+
+Status refreshed_view_works(SqlCheck& check, const sql::CreateView& view) {
+    TRY(check.works(apply::binding_of_refreshed(view)));
+    const std::vector<sql::Printed> columns = sql::notes_in(view, sql::printed_result);
+    const bool is_old = view.semantics < since::corrected_results;
+    const auto query = sql::rewrite_query(query_as_it_runs(view.query.sql, is_old),
+                                          [&check](std::string_view name) { return check.relations.find(name); });
+    if (!query || query.value().column_types.size() != columns.size()) return {};
+    for (std::size_t c = 0; c < columns.size(); ++c)
+        TRY(check_result_type(view, c, columns[c].type, query.value().column_types[c]));
+    return {};
 }
 
 SqlWatch::SqlWatch(const Run& run, const sql::Statement& statement) : run_(run) {

@@ -54,6 +54,9 @@ class SqlCheck {
 
 Status plain_view_works(const Context& context, const std::string& name);  // as SqlCheck::works()
 
+// Predicts whether the next run accepts the query's names and the types of its result.
+Status refreshed_view_works(SqlCheck& check, const sql::CreateView& view);
+
 // Compares which stored SQL works before and after a statement, so it must be constructed before that runs. It does
 // nothing unless the statement can change what a name means.
 class SqlWatch {

@@ -3,6 +3,7 @@
 #include "base/ascii.h"
 #include "base/utf8.h"
 #include "binder/tokens.h"
+#include "catalog/refresh_faults.h"
 #include "cluster/shard_calls.h"
 #include "definitions/stored_sql.h"
 #include "planner/refresh.h"
@@ -10,6 +11,8 @@
 #include "query/shown_values.h"
 #include "record/time.h"
 #include "sql/refresh.h"
+#include "statement/outdated_sql.h"
+#include "statement/plans/sql_check.h"
 #include "statement/reading/placement.h"
 #include "statement/reading/plain_views.h"
 #include "statement/writing/table_rows.h"
@@ -29,13 +32,30 @@ Error needs_rebuild(const sql::CreateView& view, const auto&... why) {
                       sql::quoted_if_needed(view.name), " REBUILD");
 }
 
+// Marks an error that the definitions cause. Other codes, as that of a shard that is down, pass by themselves.
+Error as_refused_refresh(Error error) {
+    if (error.code == Errc::invalid_argument || error.code == Errc::conflict || error.code == Errc::not_found ||
+        error.code == Errc::unsupported)
+        error.detail.insert(0, catalog::refused_refresh_prefix);
+    return error;
+}
+
+// Whether the query fails whatever rows its inputs have.
+bool is_always_refused(const Context& context, const sql::CreateView& view, const RefreshInputs& inputs) {
+    SqlCheck check(context);
+    sql::BoundSql expanded = apply::binding_of_refreshed(view);
+    expanded.sql = inputs.expanded;
+    return !refreshed_view_works(check, view) || !check_not_refused(expanded, check.relations);
+}
+
 // Takes the view's columns out of the query's rows. A star may have gained others.
 class RefreshedRows {
   public:
     explicit RefreshedRows(const sql::CreateView& view) : view_(view), result_(view) {}
 
     Status add(const std::vector<query::QueryColumn>& described, const std::vector<store::Value>& row) {
-        if (places_.empty()) TRY(find_columns(described));
+        if (const Status found = places_.empty() ? find_columns(described) : Status(); !found)
+            return as_refused_refresh(found.error());
         std::vector<query::OwnedValue>& own = batch_.emplace_back();
         for (const std::size_t place : places_) {
             own.push_back(query::own(row[place]));
@@ -90,11 +110,12 @@ class RefreshedRows {
 // Fails if the query now reads a relation that it did not read at CREATE. The stored inputs were checked against the
 // creator's key, and they decide who sees the view and which DELETE reaches it.
 Result<RefreshInputs> unchanged_inputs(const Run& run, const sql::CreateView& view) {
-    RefreshInputs inputs = TRY(refresh_inputs(run));
+    Result<RefreshInputs> inputs = refresh_inputs(run);
+    if (!inputs) return as_refused_refresh(inputs.error());
     const std::vector<sql::Printed> stored = sql::notes_in(view, sql::printed_input);
-    for (const record::StreamPtr& relation : inputs.relations)
+    for (const record::StreamPtr& relation : inputs.value().relations)
         if (sql::find_named(stored, relation->name, &sql::Printed::written) == nullptr)
-            return needs_rebuild(view, "a plain view in its query now reads other tables");
+            return as_refused_refresh(needs_rebuild(view, "a plain view in its query now reads other tables"));
     return inputs;
 }
 
@@ -146,7 +167,7 @@ Result<bool> compute_refresh(const Context& context, query::Pool& worker, const 
         return make_error(Errc::deadline, "the query took longer than ",
                           record::format_duration(view.refresh.timeout_ms),
                           ": make it faster, or give the view a longer TIMEOUT");
-    if (!read) return read.error();
+    if (!read) return is_always_refused(context, view, inputs) ? as_refused_refresh(read.error()) : read.error();
     entry.changes = TRY(rows.take_changes(context, entry.view));
     note_doubts(read.value().warnings, entry.inherited);
     // Nothing tells the refresher of late events, or of a new plain view in another shard.
