@@ -170,18 +170,38 @@ class StreamComparison {
         return !clauses.empty();
     }
 
-    // Whether a stored column that reads its own name would not get the member `name` from a rename.
-    bool cannot_read_new_name(std::size_t index, const std::string& name) const {
+    bool is_listed_with(std::size_t stored, const record::ColumnPath& path) const {
+        for (std::size_t w = 0; w < partners_.size(); ++w)
+            if (partners_[w] == static_cast<int>(stored)) return listed_[w].has_path(path.steps);
+        return false;
+    }
+
+    // A renamed column takes the member of its new name from another column, and is refused if it cannot read that
+    // member. Naming a path that the file gives a column prevents both.
+    void confirm_paths(const record::Schema& renamed, std::size_t index, std::vector<std::string>& clauses) const {
         const auto reads_own_name = [](const record::Column& one) { return one.has_path(member_path(one.name).steps); };
+        const auto confirm = [&](std::size_t c, const std::string& path) {
+            if (!renamed.columns[c].earlier_paths.empty()) return;  // its stored events could get other values
+            clauses.push_back(
+                concat("ALTER COLUMN ", quoted_if_needed(renamed.columns[c].name), " ADD FROM ", quote_string(path)));
+        };
         const record::Column& column = stored_.schema.columns[index];
-        const record::ColumnPath member = member_path(name);
-        if (!reads_own_name(column) || column.has_path(member.steps) || !column.earlier_paths.empty()) return false;
-        for (const record::Column& other : stored_.schema.columns)
-            for (const record::ColumnPath& read : other.paths())
-                if (!read.steps.empty() && paths_overlap(read.steps, member.steps) &&
-                    !(read == member && reads_own_name(other)))
-                    return true;
-        return !further_path_fault(column, member, stored_.schema.masks).empty();
+        const record::ColumnPath member = member_path(renamed.columns[index].name);
+        if (column.name == renamed.columns[index].name || column.path.empty() || column.has_path(member.steps)) return;
+        bool is_blocked = !further_path_fault(column, member, stored_.schema.masks).empty();
+        for (std::size_t c = 0; c < renamed.columns.size(); ++c) {
+            const record::Column& other = stored_.schema.columns[c];
+            const bool yields = reads_own_name(other) || other.name != renamed.columns[c].name;
+            for (const record::ColumnPath& read : other.paths()) {
+                if (read.steps.empty() || !paths_overlap(read.steps, member.steps)) continue;
+                if (read == member && yields) {
+                    if (!is_listed_with(c, member)) continue;
+                    confirm(c, read.text);
+                }
+                is_blocked = true;
+            }
+        }
+        if (is_blocked && reads_own_name(column)) confirm(index, column.path_text);
     }
 
     // A column whose name is needed gets another one first.
@@ -204,11 +224,8 @@ class StreamComparison {
             }
             rename(partners_[w], name);
         }
-        // Such a rename is refused unless it confirms the old path, which the file has done.
         for (std::size_t c = 0; c < now.columns.size(); ++c)
-            if (const record::Column& column = now.columns[c]; cannot_read_new_name(c, column.name))
-                clauses.push_back(concat("ALTER COLUMN ", quoted_if_needed(column.name), " ADD FROM ",
-                                         quote_string(column.path_text)));
+            confirm_paths(now, c, clauses);
         propose(clauses);
         return !clauses.empty();
     }

@@ -128,6 +128,16 @@ def test_renaming_in_a_file_confirms_the_old_path():
         assert server.sql("SELECT distance, trip FROM s") == [[1, 10]]
 
 
+def test_renaming_in_a_file_leaves_a_member_with_the_column_that_lists_it():
+    with Server() as server:
+        for kind, name, key in ("STREAM", "s", ""), ("TABLE", "t", " PRIMARY KEY"):
+            applies(server, f"CREATE {kind} {name} (k INTEGER{key}, a INTEGER, b INTEGER)")
+            after = f"CREATE {kind} {name} (k INTEGER{key}, was INTEGER FROM '$.a', a INTEGER FROM '$.b')"
+            assert len(applies(server, after)) == 1 and applies(server, after) == []
+            send(server, name, {"k": 1, "a": 1, "b": 2}, {"k": 2, "a": 3})
+            assert server.sql(f"SELECT was, a FROM {name} ORDER BY k") == [[1, 2], [3, None]]
+
+
 def test_renaming_keeps_the_rows_of_a_table_and_of_its_sink():
     with PostgresTarget() as postgres, Server(env=settings(None, pg=postgres.url)) as server:
         server.sql("CREATE TABLE t (id INTEGER PRIMARY KEY, km INTEGER)")

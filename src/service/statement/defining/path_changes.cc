@@ -232,14 +232,22 @@ class NewNames {
                std::ranges::none_of(alter_.changes, gives_path);
     }
 
+    bool adds_path(const record::Column& column, const std::string& member) const {
+        return std::ranges::any_of(alter_.changes, [&](const PathChange& change) {
+            return change.kind == PathChange::Kind::path && sql::same_word(change.name, column.name) &&
+                   change.to.column.has_path(sql::member_path(member).steps);
+        });
+    }
+
     // A column that does not read its own name was declared with its FROM, so it gives up nothing.
+    // Neither does a column give up a path that the statement adds.
     std::vector<record::ColumnPath> later_paths(const record::Column& column) const {
         std::vector<record::ColumnPath> paths = column.paths();
         const record::ColumnPath own = sql::member_path(column.name);
         if (std::ranges::count(claimants_, &column) > 0 && !column.has_path(own.steps)) paths.push_back(own);
         if (std::ranges::count(paths, own) == 0) return paths;
         for (const record::Column* other : claimants_)
-            if (other != &column) std::erase(paths, sql::member_path(other->name));
+            if (other != &column && !adds_path(column, other->name)) std::erase(paths, sql::member_path(other->name));
         for (const std::string& name : new_names_)
             std::erase(paths, sql::member_path(name));
         return paths;
