@@ -92,17 +92,17 @@ std::optional<Session::Execution> Session::execution_at(std::string_view bytes) 
     return execution;
 }
 
-// Outside a block, an edit is stored before its answer, and an INSERT waits for the Sync, as in run_own().
+// Outside a block, an edit is held only in an attempt, and an INSERT waits for the Sync, as in run_own().
 std::optional<Session::BatchKind> Session::batch_kind(const Prepared& prepared) const {
     const RowKind kind = prepared.kept.plan->kind();
     if (!savepoints_.empty()) return kind == RowKind::query ? BatchKind::reads : BatchKind::holds;
     const bool has_held = held_.count() > 0;
     if (kind == RowKind::append || kind == RowKind::insert || (kind == RowKind::merge && has_held))
         return BatchKind::holds;
-    const bool erases =
-        kind == RowKind::deletion && !prepared.command.change.returns_rows && !variables_.is_on("weir.strict");
-    if (has_held || erases || kind == RowKind::lock) return std::nullopt;
-    return kind == RowKind::query ? BatchKind::reads : BatchKind::stores;
+    if (kind == RowKind::lock || (erases(prepared.command) && !attempt_) || (has_held && !may_attempt()))
+        return std::nullopt;
+    if (kind == RowKind::query) return has_held && !attempt_ ? std::nullopt : std::optional(BatchKind::reads);
+    return may_attempt() ? BatchKind::holds : BatchKind::stores;
 }
 
 // Returns the number of rows. Nothing: the plan has declined, and nothing has changed.
@@ -174,9 +174,11 @@ Checked<> Session::run_batch(std::string_view bytes, bool may_wait_for_input, st
                (shows_rows || kept.plan->kind() == RowKind::append);
     };
     const std::size_t output_before = output.size();
+    const bool has_held = held_.count() > 0;
     RowBatch batch(context, caller_, held_.find(plan.relation().name), plan);
     std::vector<std::pair<const Command*, std::int64_t>> counts;
     std::size_t used = 0;
+    bool has_edit = false;                   // that only an attempt can hold
     std::shared_ptr<const Prepared> parsed;  // the last one, which becomes the unnamed statement
     if (const auto borrowed = commons_.planning.borrow_tools()) {
         while (next && next->size > 0 && belongs(*next->prepared) &&
@@ -184,6 +186,8 @@ Checked<> Session::run_batch(std::string_view bytes, bool may_wait_for_input, st
             const std::optional<std::int64_t> count = run_planned(batch, borrowed->tools, *next);
             if (!count) break;
             counts.emplace_back(&next->prepared->command, *count);
+            const RowKind ran = next->prepared->kept.plan->kind();
+            has_edit |= ran == RowKind::update || ran == RowKind::deletion || (ran == RowKind::merge && !has_held);
             used += next->size;
             if (next->is_parsed) parsed = next->prepared;
             next = execution_at(bytes.substr(used));
@@ -192,13 +196,20 @@ Checked<> Session::run_batch(std::string_view bytes, bool may_wait_for_input, st
         batch.end_reading();
     }
     if (used == 0) return decline(1);
-    const bool stores = kind == BatchKind::stores || (kind == BatchKind::holds && savepoints_.empty() &&
-                                                      held_.count() == 0 && bytes.substr(used).starts_with('S'));
+    const bool is_awaited = bytes.substr(used).starts_with('S') || (has_edit && bytes.substr(used).starts_with('H'));
+    const bool stores = kind == BatchKind::stores ||
+                        (kind == BatchKind::holds && savepoints_.empty() && !has_held && !attempt_ && is_awaited);
+    if (has_edit && !stores && may_attempt() && !attempt_) begin_attempt(output_before);
     Checked<bool> is_kept = kind == BatchKind::reads ? Checked<bool>(true) : keep_batch(batch, stores);
     if (blocks) engine_ = nullptr;
     if (!is_kept || !is_kept.value()) output.resize(output_before);
-    if (!TRY(std::move(is_kept))) return decline(used);
+    if (!TRY(std::move(is_kept))) {
+        // After a conflict, several edits try their plans again, which is much faster than the general way.
+        if (stores && has_edit && counts.size() > 1 && ++failed_attempts_ < attempts_max) return {};
+        return decline(used);
+    }
     for (const auto& [command, count] : counts) {
+        if (attempt_ && erases(*command)) attempt_->has_erased = true;
         if (stores) note_done(command->is_insert() ? "INSERT" : command->tag, count);
         if (command->has_query() || command->change.returns_rows) commons_.rows.add(static_cast<double>(count));
     }
@@ -274,8 +285,12 @@ void Session::keep_plan(Engine& engine, const Job& job, const Portal& portal,
         kept.plan.reset();
         (void)prepared.plan_share.resize(0);
     } else if (!prepared.parsed.empty()) {
-        if (unnamed_.size() >= unnamed_plans_max) unnamed_.clear();
+        if (unnamed_.size() >= unnamed_plans_max) {
+            unnamed_.clear();
+            if (attempt_) attempt_->unnamed.clear();
+        }
         unnamed_[prepared.parsed] = portal.prepared;
+        if (attempt_) attempt_->unnamed.push_back(prepared.parsed);
     }
 }
 

@@ -17,6 +17,7 @@ struct Budget {
         used -= amount;
         return false;
     }
+    bool is_half_used() const { return used > max / 2 || (parent != nullptr && parent->is_half_used()); }
     void give_back(std::uint64_t amount) {
         used -= amount;
         if (parent != nullptr) parent->give_back(amount);

@@ -8,6 +8,7 @@
 #include "postgres/script.h"
 #include "postgres/session.h"
 #include "statement/held_query.h"
+#include "statement/held_rows.h"
 #include "statement/packed_values.h"
 #include "statement/visible.h"
 
@@ -196,19 +197,19 @@ Checked<> Session::run_own(Portal& portal, std::string& tag) {
     Warnings notices;
     add_all(notices, WarningCode::postgres_difference, portal.translation.notices);
     notify("NOTICE", "00000", notices);
-    if (command.change.reads_others) TRY(check_sees_held_rows(engine, portal));
+    if (command.change.reads_others) TRY(check_sees_held_rows(portal));
     // COMMIT checks the rows that a condition has found. Only SERIALIZABLE also depends on those that it has not.
     if (command.change.reads_others) TRY(note_reads(job, portal.translation.relations));
     if (command.is_translated && !command.is_insert() && isolation() == Isolation::serializable)
         TRY(note_reads(job, {&command.change.table, 1}));
     const std::string zone = variables_.zone().name;
     const bool is_in_block = !savepoints_.empty();
-    // Outside a block, an edit is stored at once if it can be, because only then can it be repeated after a conflict.
-    const bool holds_edits =
-        is_in_block || held_.count() > 0 || !portal.further_parts.empty() || command.is_for_update();
+    const bool holds_all = is_in_block || attempt_.has_value();
+    // Otherwise, an edit is stored at once if it can be, because only then can it be repeated after a conflict.
+    const bool holds_edits = holds_all || held_.count() > 0 || !portal.further_parts.empty() || command.is_for_update();
     const pgsql::Outline& change = command.change;
     bool may_hold =
-        change.has_values || change.returns_rows || tag == "UPDATE" || (is_in_block && command.changes_rows());
+        change.has_values || change.returns_rows || tag == "UPDATE" || (holds_all && command.changes_rows());
     if (!may_hold && job.is_strict && tag == "DELETE" && !command.is_truncate() && !change.must_erase)
         may_hold = TRY(engine.is_declared_table(job, change.table));
     // Such an INSERT reads the table's keys, as an edit reads its rows. A batch holds it, as it holds any INSERT.
@@ -245,7 +246,7 @@ Checked<> Session::run_own(Portal& portal, std::string& tag) {
     began_us_.reset();
     if (may_hold && command.is_translated && answer.warnings.empty()) keep_plan(engine, job, portal, catalog);
     const bool has_changed = command.kind == Command::Kind::own_change && tag != "CANCEL" && tag != "EXPLAIN" &&
-                             rows.count == 0 && !(may_hold && is_in_block) && !command.is_for_update() &&
+                             rows.count == 0 && !(may_hold && holds_all) && !command.is_for_update() &&
                              (command.changes_rows() || answer.has_changed);
     if (has_changed && !savepoints_.empty())
         notify(WarningCode::postgres_difference, command.tag + " takes effect at once, and ROLLBACK does not undo it");
@@ -288,7 +289,11 @@ Checked<std::optional<std::int64_t>> Session::hold(Engine& engine, const Job& jo
 }
 
 Checked<> Session::store_held() {
-    if (held_.count() == 0) return {};
+    if (attempt_) TRY(check_can_store(*attempt_));
+    if (held_.count() == 0) {
+        end_attempt();
+        return {};
+    }
     const Job job = TRY(begin_write(""));
     TRY(store_held(*std::exchange(engine_, nullptr), job));
     began_us_.reset();
@@ -296,6 +301,19 @@ Checked<> Session::store_held() {
 }
 
 Checked<std::int64_t> Session::store_held(Engine& engine, const Job& job) {
+    if (!attempt_) return store_streams(engine, job);
+    TRY(check_can_store(*attempt_));
+    Checked<std::int64_t> stored = store_streams(engine, job);
+    if (stored) {
+        end_attempt();
+        failed_attempts_ = 0;
+    } else if (!repeats_attempt(stored.error())) {
+        drop_attempt();  // after a Flush, libpq ignores an error that follows the last answer
+    }
+    return stored;
+}
+
+Checked<std::int64_t> Session::store_streams(Engine& engine, const Job& job) {
     std::vector<HeldRows> streams = held_.take();
     for (const HeldRows& rows : streams) {
         if (rows.count == 0)
@@ -312,6 +330,9 @@ Checked<std::int64_t> Session::store_held(Engine& engine, const Job& job) {
             return problem_of(kept.error());
     // Rows that can meet a conflict go first, so that it finds nothing stored.
     std::stable_partition(streams.begin(), streams.end(), [](const HeldRows& rows) { return !rows.seen.empty(); });
+    for (std::size_t i = 1; i < streams.size(); ++i)
+        if (const Status same = statement::check_no_conflict(engine.context(), job.caller, streams[i]); !same)
+            return problem_of(same.error());
     std::int64_t stored = 0;
     for (HeldRows& rows : streams) {
         const std::string what = concat(rows.seen.empty() ? "INSERT INTO " : "changes to ", rows.stream);
@@ -331,8 +352,7 @@ Checked<Session::HeldReads> Session::include_held_rows(const Command& command,
                                                        pgsql::Translation& translation) {
     constexpr std::size_t values_max = 1'000'000, columns_max = 1000, views_max = 16;
     // A request brings only one table along.
-    if (savepoints_.empty() || held_.count() == 0 || query::mentions_table(translation.sql, pgsql::activity_table))
-        return HeldReads();
+    if (held_.count() == 0 || query::mentions_table(translation.sql, pgsql::activity_table)) return HeldReads();
     const Job job = TRY(begin_job());
     // Held rows are not sent along with a change that runs in another shard.
     const statement::Context& context = engine_->context();
@@ -401,20 +421,20 @@ Checked<std::vector<const HeldRows*>> Session::rows_of(const HeldReads& reads) c
     return all;
 }
 
-bool Session::misses_held_rows(const Engine& engine, const HeldReads& reads) const {
+bool Session::misses_held_rows(const HeldReads& reads) const {
     return std::ranges::any_of(held_.all(), [&](const HeldRows& rows) {
         const auto may_show = [&](const std::string& relation) {
-            return statement::may_show_held(engine.context(), relation, rows);
+            return statement::may_show_held(commons_.context, relation, rows);
         };
         return rows.count > 0 && (!reads.stored || std::ranges::any_of(*reads.stored, may_show));
     });
 }
 
 // Refuses a change that may not see its transaction's held rows, because it could remove or overwrite the wrong rows.
-Checked<> Session::check_sees_held_rows(const Engine& engine, const Portal& portal) {
+Checked<> Session::check_sees_held_rows(const Portal& portal) {
     const Command& command = portal.prepared->command;
     const bool is_constant = command.is_insert() && !portal.translation.reads_streams;
-    if (is_constant || !misses_held_rows(engine, portal.held)) return {};
+    if (is_constant || !misses_held_rows(portal.held)) return {};
     if (!command.changes_rows() && !command.is_for_update()) return {};
     return Problem{"0A000",
                    "this statement may not see rows that its transaction has written, because it reads them through a "

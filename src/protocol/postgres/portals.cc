@@ -85,20 +85,28 @@ Checked<std::shared_ptr<Session::Portal>> Session::bind(const std::shared_ptr<co
     std::optional<Columns> columns = prepared->columns;
     std::vector<std::string> further_parts;
     HeldReads held;
+    const bool is_in_block = !savepoints_.empty();
     if (command.has_query()) {
         translation = TRY(translate(*prepared, parameters));
-        held = TRY(include_held_rows(command, parameters, translation));
+        if (is_in_block) held = TRY(include_held_rows(command, parameters, translation));
         if (columns && !have_same_types(*columns, translation.columns)) return changed_columns();
         if (command.kind == Verb::query) columns = translation.columns;
     } else if (command.kind == Verb::own_change) {
         translation = TRY(translate_change(*prepared, parameters, further_parts));
-        if (command.is_translated && command.change.reads_others && further_parts.empty())
+        if (is_in_block && command.is_translated && command.change.reads_others && further_parts.empty())
             held = TRY(include_held_rows(command, parameters, translation));
         if (columns && !have_same_types(*columns, translation.columns)) return changed_columns();
         if (command.change.returns_rows) columns = translation.columns;
     } else if (!columns) {
         columns = TRY(columns_without_query(command));
     }
+    if (needs_copies_stored(command, held)) {
+        TRY(store_held_copies());
+        return Problem();  // the translation may read those rows
+    }
+    std::optional<std::vector<pgsql::Parameter>> kept_parameters;
+    if (!is_in_block && held_.count() > 0 && (command.kind == Verb::query || command.change.reads_others))
+        kept_parameters.emplace(parameters.begin(), parameters.end());
     const std::size_t needed = translation.parameters.size();
     if (needed > parameters.size()) return Problem{"42P02", concat("there is no parameter $", needed)};
     std::size_t sql_bytes = translation.sql.size();
@@ -111,6 +119,7 @@ Checked<std::shared_ptr<Session::Portal>> Session::bind(const std::shared_ptr<co
                                            .further_parts = std::move(further_parts),
                                            .columns = std::move(columns),
                                            .held = std::move(held),
+                                           .parameters = std::move(kept_parameters),
                                            .number = ++last_number_});
 }
 
@@ -133,10 +142,10 @@ Checked<> Session::execute(const std::shared_ptr<Portal>& portal, std::int64_t r
         put_message(output, 'I');
         return {};
     }
+    if (portal->has_run && attempt_) TRY(store_held());  // rows that have been sent cannot be read again
     if (!portal->has_run) {
-        const bool keeps_held = command.has_only_values() || command.kind == Verb::rollback;
-        if (savepoints_.empty() && !keeps_held) TRY(store_held());
-        TRY(run(*portal, tag));
+        if (savepoints_.empty() && !TRY(join_batch(*portal))) TRY(store_held());
+        TRY(attempt_ ? run_in_attempt(*portal, tag) : run(*portal, tag));
         portal->has_run = true;
         commons_.statements.add();
     }
@@ -210,7 +219,7 @@ Checked<> Session::run_query(Portal& portal) {
                        "statement of its own"};
     const Job job = TRY(begin_job(reads_streams));
     TRY(check_shows_held_rows(*engine_, job, portal));
-    const bool reads_again = reads_streams && TRY(note_reads(job, portal.translation.relations));
+    if (reads_streams) TRY(note_reads(job, portal.translation.relations));
     // Drivers read pg_catalog, which comes from system tables. Those are closed to a customer who names them.
     const auto is_sys = [](const sql::Token& word) { return sql::same_word(sql::token_value(word), "sys"); };
     if (!reads_streams && caller_.streams.has_customers() && std::ranges::none_of(sql::names_in(command.text), is_sys))
@@ -225,7 +234,7 @@ Checked<> Session::run_query(Portal& portal) {
     began_us_.reset();
     // DuckDB and postgres_fdw always ask for REPEATABLE READ, and must be able to join a busy table with itself. They
     // read with COPY and with cursors.
-    if (reads_again && command.kind == Verb::query)
+    if (reads_streams && command.kind == Verb::query && isolation() != Isolation::read_committed)
         if (const Status same = reads_.check_repeatable(commons_.context, portal.translation.relations); !same)
             return problem_of(same.error());
     if (command.kind == Verb::query && reads_streams && answer.warnings.empty())
@@ -342,6 +351,7 @@ Checked<> Session::add_savepoint(const std::optional<std::string>& name) {
 void Session::roll_back_to(const Savepoint& savepoint) {
     variables_ = savepoint.variables;
     held_.go_back_to(savepoint.held);
+    last_held_copy_ = std::min(last_held_copy_, savepoint.number - 1);
     std::erase_if(portals_, [&](const auto& one) { return one.second->number > savepoint.number; });
     has_failed_ = false;
 }
@@ -349,7 +359,8 @@ void Session::roll_back_to(const Savepoint& savepoint) {
 void Session::end_transaction() {
     savepoints_.clear();
     lasting_.clear();
-    last_copy_ = 0;
+    last_copy_ = last_held_copy_ = 0;
+    end_attempt();
     reads_ = {};
     held_.go_back_to({});
     variables_.end_transaction();
@@ -364,11 +375,10 @@ Session::Isolation Session::isolation() const {
     return level == "repeatable read" ? Isolation::repeatable_read : Isolation::read_committed;
 }
 
-Checked<bool> Session::note_reads(const Job& job, std::span<const std::string> relations) {
-    if (isolation() == Isolation::read_committed) return false;
-    const Result<bool> is_again = reads_.note(commons_.context, relations, job.timeout_ms);
-    if (!is_again) return problem_of(is_again.error());
-    return is_again.value();
+Checked<> Session::note_reads(const Job& job, std::span<const std::string> relations) {
+    if (isolation() == Isolation::read_committed) return {};
+    const Status noted = reads_.note(commons_.context, relations, job.timeout_ms);
+    return noted ? Checked<>() : problem_of(noted.error());
 }
 
 }  // namespace weir::postgres

@@ -45,13 +45,16 @@ Session::Need Session::advance(Engine* engine, bool is_on_loop) {
     engine_ = engine;
     gathered_bytes_ = 0;
     wanted_ = Need::engine;
+    if (attempt_) attempt_->output_at = output.size();
     std::size_t used = 0;
     Need need = Need::room;
     while (need == Need::room && output.size() < output_bytes_enough) {
         Checked<> done;
         std::size_t size = 0;
         const std::string_view rest = std::string_view(input).substr(used);
-        if (begins_batch(rest)) {
+        if (attempt_ && attempt_->is_full) {
+            done = store_held();
+        } else if (begins_batch(rest)) {
             done = run_batch(rest, used > 0, size);
         } else if (is_on_loop && !rest.empty() && !rest.starts_with('S')) {
             break;
@@ -64,28 +67,46 @@ Session::Need Session::advance(Engine* engine, bool is_on_loop) {
         } else if (copy_data_left_ > 0 ? !rest.empty() : begins_copy_data(rest)) {
             done = on_copy_data(rest, size);
         } else if (auto whole = message_size(rest, true, message_bytes_max); !whole) {
+            end_attempt();
             put_problem(output, "FATAL", whole.error());
             need = Need::end;
         } else if (size = whole.value(); size == 0) {
             began_us_.reset();
             need = Need::input;
         } else if (auto message = parse_message(rest.substr(0, size)); !message) {
+            end_attempt();
             put_problem(output, "FATAL", message.error());
             need = Need::end;
         } else if (message.value().type == 'X') {
             need = Need::end;
         } else if (!awaits_sync_ || message.value().type == 'S') {
-            ends_batch_ = used + size < input.size() && input[used + size] == 'S';
+            ends_batch_ = rest.substr(size).starts_with('S');
+            is_awaited_ = ends_batch_ || rest.substr(size).starts_with('H');
             done = copying_ ? handle_in_copy(*copying_, message.value()) : handle(message.value());
         }
         if (!done && done.error().state.empty()) need = wanted_;
         if (need != Need::room) break;
+        if (!done && repeats_attempt(done.error())) {
+            input.erase(0, std::exchange(used, 0));
+            repeat_attempt();
+            continue;
+        }
+        if (attempt_ && done) note_handled(*attempt_, rest.substr(0, size));
         used += size;
         general_bytes_ -= std::min(general_bytes_, size);
         if (!done) fail(done.error());
     }
     input.erase(0, used);
+    if (need == Need::input && !repeated_input_.empty()) {
+        input += repeated_input_.front();
+        repeated_input_.pop_front();
+        need = Need::room;
+    }
     input.shrink_to_fit();
+    if (attempt_ && need != Need::end) {
+        attempt_->output.append(output, attempt_->output_at);
+        output.resize(attempt_->output_at);
+    }
     return need;
 }
 
@@ -136,11 +157,13 @@ Checked<> Session::handle(const Message& message) {
             return {};
         case 'S':
             return on_sync();
+        case 'H':
+            return attempt_ ? store_held() : Checked<>();
         case 'F':
         case 'p':
             script_ = Script();  // no Sync will follow
             return Problem{"0A000", "function calls and large objects are not supported"};
-        default:  // Flush, which happens anyway, and the end of a COPY FROM that has failed
+        default:  // the end of a COPY FROM that has failed
             return {};
     }
 }
@@ -156,7 +179,7 @@ Checked<> Session::run_script(Script& script) {
     const std::string_view text = cursor.statement();
     const std::shared_ptr<Portal> portal = TRY(bind(TRY(prepare(text, cursor.character())), {}));
     const Command& command = portal->prepared->command;
-    ends_batch_ = cursor.is_last();
+    ends_batch_ = is_awaited_ = cursor.is_last();
     if (command.is_destructive && !command.is_insert() && !ends_batch_ && !script.has_checked_names) {
         TRY(check_may_change(command));
         const Job job = TRY(begin_job());
@@ -173,7 +196,7 @@ Checked<> Session::run_script(Script& script) {
 
 Checked<> Session::on_sync() {
     Checked<> stored = savepoints_.empty() ? store_held() : Checked<>();
-    if (!stored && stored.error().state.empty()) return stored;
+    if (!stored && (stored.error().state.empty() || repeats_attempt(stored.error()))) return stored;
     if (!stored) fail(stored.error());
     put_ready();
     return {};
@@ -322,6 +345,7 @@ void Session::fail(Problem problem) {
         copying_->target->fail({problem.state == "57014" ? Errc::cancelled : Errc::invalid_argument, problem.message});
         end_copy();
     }
+    end_attempt();
     if (savepoints_.empty()) held_.go_back_to({});
     put_problem(output, "ERROR", problem);
     has_failed_ = !savepoints_.empty();
@@ -376,6 +400,7 @@ void Session::put_ready() {
     script_.reset();
     began_us_.reset();
     awaits_sync_ = false;
+    failed_attempts_ = 0;
     done_.clear();
     if (savepoints_.empty()) end_transaction();
     if (std::string settings = variables_.key_of_plans(); reported_.empty() || settings != reported_settings_) {

@@ -1,6 +1,6 @@
 // A client's session after its login: messages in, messages out. session.cc has the flow of messages, portals.cc
-// what each command does, changes.cc our own statements, batches.cc statements with a kept plan, and copying.cc COPY
-// FROM.
+// what each command does, changes.cc our own statements, batches.cc statements with a kept plan, attempts.cc the edits
+// of a batch without BEGIN, and copying.cc COPY FROM.
 //
 // A simple query is a Parse, a Bind, a Describe and an Execute for each of its statements. A cursor is a portal. A
 // transaction has no snapshot: every statement reads the newest data. It holds the rows that it writes, and its queries
@@ -29,6 +29,7 @@
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
+#include <deque>
 #include <map>
 #include <memory>
 #include <optional>
@@ -114,6 +115,9 @@ class Session {
         std::vector<std::string> further_parts = {};  // of a long INSERT, after the one in `translation`
         std::optional<std::vector<pgsql::Column>> columns = std::nullopt;
         HeldReads held = {};
+        // Outside a block, Execute decides whether it reads held rows. It then needs these, and keeps the translation.
+        std::optional<std::vector<pgsql::Parameter>> parameters = std::nullopt;
+        std::optional<pgsql::Translation> without_held = std::nullopt;
         std::vector<bool> binary = {};
         std::shared_ptr<Spool> rows = nullptr;  // those of a FETCH are its cursor's
         std::int64_t rows_left = all_rows;
@@ -146,6 +150,25 @@ class Session {
         std::int64_t began_us = 0;
         std::string batch = {};  // the rows that are read and not stored
         bool is_due = false, has_ended = false;
+        bool overwrites = false;                // it may replace or delete rows of a table
+        bool may_hold = true, is_held = false;  // until COMMIT
+    };
+    struct Attempt {  // see attempts.cc
+        Share share;
+        // The session as it was before.
+        std::map<std::string, std::shared_ptr<const Prepared>, std::less<>> prepared;
+        std::map<std::string, std::shared_ptr<Portal>, std::less<>> portals;
+        std::vector<statement::HeldRows> held;
+        std::size_t output_at = 0;  // where its part of `Session::output` begins
+        std::vector<std::shared_ptr<Portal>> unused_portals = {};
+        std::optional<std::pair<std::size_t, std::int64_t>> script_at = std::nullopt;  // as in Script
+
+        std::deque<std::string> input = {};     // the messages that it has handled, in pieces
+        std::string output = {};                // the answers of earlier calls of advance()
+        std::vector<std::string> unnamed = {};  // the keys that it has added to `unnamed_`
+        std::size_t input_bytes = 0;
+        std::int64_t rows_read = 0;  // held rows that its statements may have decoded
+        bool is_full = false, has_erased = false;
     };
     struct Execution;
     enum class BatchKind : std::uint8_t { reads, holds, stores };
@@ -198,9 +221,8 @@ class Session {
     Checked<> set_variables(const Command& command);
     void roll_back_to(const Savepoint& savepoint);
     void end_transaction();
-    Isolation isolation() const;  // read_committed outside of a block
-    // Before a statement reads. Returns whether its transaction must not see changes, and has read the same before.
-    Checked<bool> note_reads(const Job& job, std::span<const std::string> relations);
+    Isolation isolation() const;                                                   // read_committed outside of a block
+    Checked<> note_reads(const Job& job, std::span<const std::string> relations);  // before a statement reads
 
     // changes.cc
     // An INSERT ... VALUES that is too long for one statement becomes several, and all but the first go to `further`.
@@ -219,13 +241,14 @@ class Session {
     Checked<std::optional<std::int64_t>> hold(Engine& engine, const Job& job, statement::HeldRows rows);
     Checked<> store_held();  // calls begin_job() if there are rows
     Checked<std::int64_t> store_held(Engine& engine, const Job& job);
+    Checked<std::int64_t> store_streams(Engine& engine, const Job& job);
     // Translates a transaction's query or change again, so that it reads the held rows.
     Checked<HeldReads> include_held_rows(const Command& command, std::span<const pgsql::Parameter> parameters,
                                          pgsql::Translation& translation);
     Checked<std::vector<const statement::HeldRows*>> rows_of(const HeldReads& reads) const;
-    bool misses_held_rows(const Engine& engine, const HeldReads& reads) const;
+    bool misses_held_rows(const HeldReads& reads) const;
     Checked<> check_shows_held_rows(Engine& engine, const Job& job, const Portal& portal) const;
-    Checked<> check_sees_held_rows(const Engine& engine, const Portal& portal);
+    Checked<> check_sees_held_rows(const Portal& portal);
     void note_done(const std::string& what, std::int64_t rows);
     std::string done_text() const;  // for the end of an error's message
     // For a ROLLBACK: if something stays, it returns an error for the end of the ROLLBACK, or warns after another
@@ -249,6 +272,22 @@ class Session {
     // After a statement that had no warning. `catalog` is SharedPlanning::catalog() from before it ran.
     void keep_plan(Engine& engine, const Job& job, const Portal& portal, const std::shared_ptr<const void>& catalog);
 
+    // attempts.cc
+    bool may_attempt() const { return savepoints_.empty() && failed_attempts_ < attempts_max; }
+    bool erases(const Command& command) const;  // outside a block, it is a DELETE that cannot be held
+    // Before a statement outside a block. False: the held rows must be stored first.
+    Checked<bool> join_batch(Portal& portal);
+    Checked<bool> read_held_rows(Portal& portal);  // false: it would miss some
+    Checked<> run_in_attempt(Portal& portal, std::string& tag);
+    void begin_attempt(std::size_t output_at);
+    void note_handled(Attempt& attempt, std::string_view handled);
+    Checked<> check_can_store(const Attempt& attempt);
+    Problem give_up_attempts();
+    bool repeats_attempt(const Problem& problem) const { return attempt_ && problem.state == "40001"; }
+    void repeat_attempt();  // `input` must begin with the first message that is not handled
+    void drop_attempt();    // with its answers
+    void end_attempt();     // its answers may leave
+
     // copying.cc
     Checked<std::vector<pgsql::Column>> copied_columns(const Job& job, const Command& command);
     Checked<> begin_copy(const Command& command);
@@ -256,7 +295,14 @@ class Session {
     Checked<> on_copy_data(std::string_view bytes, std::size_t& size);
     Checked<> handle_in_copy(Copying& copying, const Message& message);
     Checked<> store_copied(Copying& copying);
+    Checked<> store_copied_batch(Copying& copying);
+    Result<bool> hold_copied(Copying& copying);
+    // Says whether the statement needs the held rows of a COPY to be stored.
+    bool needs_copies_stored(const Command& command, const HeldReads& reads) const;
+    Checked<> store_held_copies();
     void end_copy();
+
+    static constexpr int attempts_max = 3;
 
     Commons& commons_;
     auth::Caller caller_;  // only `careful` and the customer in `streams` change
@@ -273,23 +319,28 @@ class Session {
     std::vector<Savepoint> savepoints_;  // empty: no transaction is open
     HeldInserts held_{memory_};
     statement::ReadVersions reads_;
-    Done done_, lasting_;            // of this batch, and of this transaction
-    std::uint64_t last_change_ = 0;  // its number among portals and savepoints
-    std::uint64_t last_copy_ = 0;    // the same for a COPY that has succeeded; 0: this transaction has none
-    bool ends_batch_ = false;        // the present statement is known to be its last
+    Done done_, lasting_;               // of this batch, and of this transaction
+    std::uint64_t last_change_ = 0;     // its number among portals and savepoints
+    std::uint64_t last_copy_ = 0;       // the same for a COPY that has succeeded; 0: this transaction has none
+    bool ends_batch_ = false;           // the present statement is known to be its last
+    bool is_awaited_ = false;           // it is the last, or a Flush follows it
+    std::uint64_t last_held_copy_ = 0;  // as `last_copy_`, for a COPY whose rows were held
     std::uint64_t last_number_ = 0;
     bool has_failed_ = false;   // the open transaction
     bool awaits_sync_ = false;  // after an error in the extended protocol
     std::optional<Script> script_;
     std::optional<Sending> sending_;
     std::optional<Copying> copying_;
-    std::size_t copy_data_left_ = 0;        // of the CopyData that has begun. After an error it is dropped
-    std::size_t general_bytes_ = 0;         // at the beginning of the input, which a batch has declined
-    std::size_t gathered_bytes_ = 0;        // of the input, that gathers_batch() has looked at
-    Need wanted_ = Need::engine;            // by a step that has failed with an empty problem
-    statement::Write write_;                // what it last wanted an engine for
-    Engine* engine_ = nullptr;              // during advance()
-    std::optional<std::int64_t> began_us_;  // since when the present statement has wanted an engine
+    std::optional<Attempt> attempt_;
+    int failed_attempts_ = 0;                 // since rows were last stored, in this batch
+    std::deque<std::string> repeated_input_;  // it comes after `input`, and before anything new
+    std::size_t copy_data_left_ = 0;          // of the CopyData that has begun. After an error it is dropped
+    std::size_t general_bytes_ = 0;           // at the beginning of the input, which a batch has declined
+    std::size_t gathered_bytes_ = 0;          // of the input, that gathers_batch() has looked at
+    Need wanted_ = Need::engine;              // by a step that has failed with an empty problem
+    statement::Write write_;                  // what it last wanted an engine for
+    Engine* engine_ = nullptr;                // during advance()
+    std::optional<std::int64_t> began_us_;    // since when the present statement has wanted an engine
 };
 
 inline constexpr pgsql::Type type_named_unknown{705};

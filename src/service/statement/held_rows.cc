@@ -11,8 +11,10 @@
 #include "statement/held_rows.h"
 
 #include "base/message.h"
+#include "base/reason.h"
 #include "statement/detail/run.h"
 #include "statement/other_shards.h"
+#include "statement/writing/table_rows.h"
 
 #include <cstdint>
 #include <utility>
@@ -101,6 +103,21 @@ Status check_held(const Context& context, const HeldRows& rows) {
     if (rows.id.shard != context.catalog.home().id()) return {};
     const record::StreamPtr now = context.catalog.snapshot()->stream(rows.stream);
     return now != nullptr && now->id == rows.id ? Status() : lost_its_name(rows.stream);
+}
+
+Status check_no_conflict(const Context& context, const auth::Caller& caller, const HeldRows& rows) {
+    if (rows.seen.empty() || rows.id.shard != context.catalog.home().id()) return {};
+    const Request request{
+        .text = {}, .arrived_us = context.clock.monotonic_us(), .committed = context.catalog.home().committed()};
+    EachRow none;
+    const Run run{context, caller, request, none};
+    const LogIndex read_at = TRY(begin_reading(run));
+    const record::StreamPtr table = context.catalog.snapshot()->stream(rows.stream);
+    if (table == nullptr || table->id != rows.id) return lost_its_name(rows.stream);
+    if (table->version == rows.version && TRY(has_seen_rows(run, *table, rows.seen, read_at))) return {};
+    return with_reason(Reason::row_changed,
+                       make_error(Errc::conflict, "could not serialize access: another client has changed a row of ",
+                                  rows.stream, ", so nothing was stored. Run the transaction again"));
 }
 
 Result<query::QuerySummary> store_held(const Context& context, const auth::Caller& caller, HeldRows rows) {

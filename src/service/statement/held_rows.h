@@ -20,6 +20,9 @@ void note_mark(HeldRows& rows, const std::string& mark);
 // Fails as store_held() would if this node knows that the stream has been dropped or renamed.
 Status check_held(const Context& context, const HeldRows& rows);
 
+// Fails as store_held() would now if another client has changed a row that was seen. It ignores other shards.
+Status check_no_conflict(const Context& context, const auth::Caller& caller, const HeldRows& rows);
+
 // Runs a change of rows whose Outcome::elsewhere is `shard`, with the request's zone.
 Result<query::QuerySummary> change_rows_in_shard(const Context& context, ShardId shard, const auth::Caller& caller,
                                                  const Request& request);

@@ -33,6 +33,20 @@ Result<std::string> version_in(store::Reader& reader, ObjectId relation) {
     return version;
 }
 
+// Returns what version_in() would for each relation that has events or deletions, by its packed id.
+Result<std::map<std::uint64_t, std::string>> all_versions_in(store::Reader& reader) {
+    std::map<std::uint64_t, std::string> versions;
+    TRY(reader.query_internal(
+        "SELECT id, sum(events), max(deletion) FROM (SELECT stream AS id, end_offset AS events, NULL AS deletion FROM "
+        "main._ends WHERE partition >= 0 UNION ALL SELECT CAST(m4 AS INTEGER), 0, name FROM main._catalog_objects "
+        "WHERE kind = ?1 AND m3 <> '0') GROUP BY id",
+        [&versions](const std::vector<store::Value>& row) {
+            versions[static_cast<std::uint64_t>(row[0].integer)] = concat(row[1].integer, ' ', row[2].text);
+        },
+        {store::Value::of(std::string_view(apply::deletion_kind_name))}));
+    return versions;
+}
+
 struct Behind {
     std::set<ObjectId> ids = {};
     bool has_other_shard = false;
@@ -69,27 +83,23 @@ Result<std::string> present_version(const Context& context, ObjectId relation) {
     return version_in(*TRY(open_versions(context)), relation);
 }
 
-Result<bool> ReadVersions::note(const Context& context, std::span<const std::string> relations,
-                                std::int64_t timeout_ms) {
+Status ReadVersions::note(const Context& context, std::span<const std::string> relations, std::int64_t timeout_ms) {
     // The statement will wait for the same writes, which must not count as later changes.
     TRY(wait_for_writes(context, {.text = {}, .committed = context.catalog.home().committed()}, timeout_ms));
     std::set<ObjectId> tables;
     for (const auto present = context.catalog.snapshot(); const auto& stream : present->streams)
         if (stream.value->is_table()) tables.insert(stream.value->id);
     const auto reader = TRY(open_versions(context));
-    std::map<ObjectId, Read> added;
-    bool is_again = false;
+    if (statements_ == 0) first_versions_ = TRY(all_versions_in(*reader));
+    ++statements_;
     for (const std::string& relation : relations) {
         const Behind behind = relations_behind(context, relation);
         if (behind.has_other_shard) elsewhere_ = relation;
         for (const ObjectId id : behind.ids)
-            if (reads_.contains(id))
-                is_again = true;
-            else
-                added.emplace(id, Read{relation, tables.contains(id), TRY(version_in(*reader, id))});
+            if (!reads_.contains(id))
+                reads_.emplace(id, Read{relation, tables.contains(id), TRY(version_in(*reader, id)), statements_});
     }
-    reads_.merge(added);
-    return is_again;
+    return {};
 }
 
 void ReadVersions::forget(const Context& context, const std::string& stream) {
@@ -98,12 +108,24 @@ void ReadVersions::forget(const Context& context, const std::string& stream) {
 }
 
 Status ReadVersions::check_repeatable(const Context& context, std::span<const std::string> relations) const {
+    if (statements_ <= 1) return {};
     const auto reader = TRY(open_versions(context));
+    bool is_newer = false;  // the query may have seen something that the first statement could not
     for (const std::string& relation : relations)
-        for (const ObjectId id : relations_behind(context, relation).ids)
-            if (const auto read = reads_.find(id);
-                read != reads_.end() && read->second.version != TRY(version_in(*reader, id)))
+        for (const ObjectId id : relations_behind(context, relation).ids) {
+            const auto read = reads_.find(id);
+            if (read == reads_.end()) continue;
+            const std::string version = TRY(version_in(*reader, id));
+            if (read->second.statement < statements_ && version != read->second.version)
                 return changed_since_read(relation);
+            const auto first = first_versions_.find(id.packed());
+            is_newer |= read->second.statement == statements_ &&
+                        version != (first != first_versions_.end() ? first->second : "0 ");
+        }
+    // Then the snapshot must be of the present, so the earlier results must still hold.
+    for (const auto& [id, read] : reads_)
+        if (is_newer && read.statement < statements_ && read.version != TRY(version_in(*reader, id)))
+            return changed_since_read(read.relation);
     return {};
 }
 

@@ -17,12 +17,13 @@ Result<std::string> present_version(const Context& context, ObjectId relation);
 
 class ReadVersions {
   public:
-    // Call it before a statement reads these relations. Returns whether the transaction has read one of them before.
-    Result<bool> note(const Context& context, std::span<const std::string> relations, std::int64_t timeout_ms);
+    // Call it before a statement reads these relations.
+    Status note(const Context& context, std::span<const std::string> relations, std::int64_t timeout_ms);
     void forget(const Context& context, const std::string& stream);  // the transaction has changed it itself
     bool empty() const { return reads_.empty() && elsewhere_.empty(); }
 
-    // Call it after a query of these relations. Errors: conflict with Reason::row_changed.
+    // Call it after a query of these relations. It fails unless the results so far could have come from one snapshot.
+    // Errors: conflict with Reason::row_changed.
     Status check_repeatable(const Context& context, std::span<const std::string> relations) const;
     // Call it before `held` is stored, in which it sets HeldRows::read_version. Without `is_serializable`, only tables
     // must be unchanged. Errors: conflict with Reason::row_changed; unsupported (another shard); recovering.
@@ -34,9 +35,12 @@ class ReadVersions {
         std::string relation;  // that the statement has named. Its key may not see the sources
         bool is_table = false;
         std::string version;
+        std::size_t statement = 0;  // the first that has read it
     };
-    std::map<ObjectId, Read> reads_;  // at most one for each relation of the shard
-    std::string elsewhere_;           // a relation of another shard that it has read
+    std::size_t statements_ = 0;
+    std::map<std::uint64_t, std::string> first_versions_;  // at the first statement, by packed id
+    std::map<ObjectId, Read> reads_;                       // at most one for each relation of the shard
+    std::string elsewhere_;                                // a relation of another shard that it has read
 };
 
 }  // namespace weir::statement

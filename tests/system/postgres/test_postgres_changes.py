@@ -181,7 +181,7 @@ def test_postgres_changes_a_batch_holds_its_rows() -> None:
         assert numbers(server) == numbers(server, "strict") == []
         assert [session.execute("INSERT INTO strict VALUES (%s)", [1]).rowcount for _ in range(2)] == [1, 0]
 
-        said = failure(session, "INSERT INTO s VALUES (1), (2); SELECT 1; INSERT INTO s VALUES (3); TABLE nothing")
+        said = failure(session, "INSERT INTO s VALUES (1), (2); TABLE s; INSERT INTO s VALUES (3); TABLE nothing")
         assert said.endswith("stays: INSERT INTO s (2 rows)") and numbers(server) == [1, 2], said
         wire = Wire(server.postgres)
         for kind, body in ("P", b"\0INSERT INTO s VALUES (4)\0\0\0"), ("B", bytes(8)), ("E", bytes(5)):

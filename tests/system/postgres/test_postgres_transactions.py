@@ -136,6 +136,29 @@ def test_postgres_transactions_above_read_committed_fail_if_what_they_read_chang
         session.execute("COMMIT")
 
 
+def test_postgres_transactions_above_read_committed_never_show_two_moments() -> None:
+    with PostgresServer() as server, connect(server.postgres) as session, connect(server.postgres) as other:
+        session.execute(";".join(TABLES[:2]))
+        for changes, want in (("UPDATE a SET n = 1", None), ("UPDATE b SET n = 1", None),
+                              ("UPDATE a SET n = 1; UPDATE b SET n = 1", "40001"),
+                              ("UPDATE a SET n = 1; DELETE FROM b WHERE n = 0", "40001"), ("UPDATE a SET n = 1", None)):
+            other.execute("INSERT OR REPLACE INTO a VALUES (1, 0); INSERT OR REPLACE INTO b VALUES (1, 0)")
+            session.execute("BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT * FROM a")
+            other.execute(changes)
+            assert state(session, "SELECT * FROM b") == want, changes
+            session.execute("ROLLBACK")
+
+
+def test_postgres_transactions_store_no_table_if_a_later_one_has_a_conflict() -> None:
+    with PostgresServer() as server, connect(server.postgres) as session, connect(server.postgres) as other:
+        session.execute(";".join((*TABLES[:2], "INSERT INTO a VALUES (1, 0)", "INSERT INTO b VALUES (1, 0), (2, 0)")))
+        for changed, want, n in (1, "40001", 0), (2, None, 1):
+            session.execute("BEGIN; UPDATE a SET n = n + 1; UPDATE b SET n = n - 1 WHERE id = 1")
+            other.execute(f"UPDATE b SET n = 5 WHERE id = {changed}")
+            assert state(session, "COMMIT") == want
+            assert rows(session, "SELECT n FROM a") == [(n,)]
+
+
 def test_postgres_transactions_that_are_serializable_have_no_write_skew() -> None:
     with PostgresServer() as server, connect(server.postgres) as one, connect(server.postgres) as two, \
             ThreadPoolExecutor(2) as pool:

@@ -62,8 +62,8 @@ def test_a_batch_whose_middle_statement_fails(server: PostgresServer) -> None:
     assert rows(session, "SELECT * FROM t") == []
     session.cursor().executemany(INSERT, [(i, 1) for i in range(5)])
     error = failure(session, ADD, [(1, 0), (1, 1), (1, 2), (-9, 3), (1, 4)])
-    assert error.startswith("23514") and error.endswith("stays: UPDATE (3 rows)")
-    assert rows(session, "SELECT n FROM t ORDER BY id") == [(2,), (2,), (2,), (1,), (1,)]
+    assert error.startswith("23514") and "stays" not in error
+    assert rows(session, "SELECT n FROM t") == [(1,)] * 5
 
 
 def test_a_look_up_sees_its_transaction_and_obeys_for_update(server: PostgresServer) -> None:
