@@ -520,14 +520,14 @@ AFFECTED = [
     "DELETE FROM s WHERE search('word')",
     "SELECT * FROM generate_series(1, 10001)",
 ]
-# The queries with these words must only run, because they need a database or a source to find something.
-UNAFFECTED = ("LIKE '%KEY%'", "sys.source_errors")
+# The queries with these words must only run, because they need a database, a source or a failure to find something.
+UNAFFECTED = ("LIKE '%KEY%'", "sys.source_errors", "%MODIFY SETTING%", "%refresh of%")
 
 
 def queries_of_the_checklist() -> list[str]:
-    """A fix is for the new program, and the queries for ClickHouse and MySQL are left out too."""
+    """A fix is for the new program, and the queries for other databases are left out too."""
     page = Path(MANUAL, "changes.md").read_text().partition("## New features")[0]
-    page = re.sub(r"\*Fix:\*.*|\*Find:\* in (ClickHouse|MySQL).*|^\|.*", "", page, flags=re.M)
+    page = re.sub(r"\*Fix:\*.*|\*Find:\* in (ClickHouse|MySQL|PostgreSQL).*|^\|.*", "", page, flags=re.M)
     return [code for code in re.findall(r"`([^`\n]+)`", page) if re.match(r"SHOW |SELECT (?!.*\.\.\.).* FROM ", code)]
 
 
@@ -545,6 +545,7 @@ def test_the_queries_of_the_checklist_find_what_is_affected() -> None:
         post("/v1/streams/logs/events", '{"source": "a", "encoding": "latin1"}')
         post("/v1/dashboards/board/link")
         post("/v1/keys/site?role=public&streams=logs&origins=https://shop.example")
+        post("/v1/keys/backend?role=writer&per_customer=true")
         queries = queries_of_the_checklist()
         assert len(queries) > 25, queries
         for query in queries:
