@@ -1,6 +1,5 @@
 #include "catalog/refresh_faults.h"
 
-#include "binder/tokens.h"
 #include "planner/refresh.h"
 
 #include <algorithm>
@@ -17,11 +16,6 @@ void add_refresh_faults(const apply::Definitions& present, const apply::ViewDefi
                           .since_ms = state.emptied_at_ms,
                           .why = state.why_empty(name),
                           .is_expected = state.failure.empty()});
-    } else if (state.failure.starts_with(refused_refresh_prefix)) {
-        faults.push_back(
-            {name, Health::stopped, state.behind_since_ms,
-             concat(name, " cannot be refreshed, as ", state.failure,
-                    ". After correcting that, run REFRESH MATERIALIZED VIEW ", sql::quoted_if_needed(name))});
     } else if (state.behind_since_ms != 0) {
         const std::string delay = state.failure.empty()
                                       ? " is late: see refresh_ms in sys.views, and refresh slow views less often"

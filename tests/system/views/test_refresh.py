@@ -105,7 +105,7 @@ def test_refresh_whose_query_is_refused_stops_its_readers(query, change, cure):
         refusal(server, "REFRESH MATERIALIZED VIEW v")
         for name in "v", "above":
             has_health(server, name, "stopped")
-            assert "its query is refused" in refusal(server, f"SELECT g FROM {name}")
+            assert "its query was refused" in refusal(server, f"SELECT g FROM {name}")
             gives(server, f"SELECT sum(g) FROM {name} ALLOW STALE", [[1]])
         server.sql(cure)
         server.sql("REFRESH MATERIALIZED VIEW v")

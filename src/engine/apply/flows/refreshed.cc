@@ -140,8 +140,13 @@ Status Applier::Flows::end_run(View& view, const log::Refresh& run, RefreshState
     } else if (erases) {
         TRY(empty_after_failure(view));
         state = {.asked = state.asked, .emptied_at_ms = self_.last_append_ms(), .was_erased = true};
-    } else if (state.behind_since_ms == 0) {
-        state.behind_since_ms = run.time_ms;
+    } else {
+        if (state.behind_since_ms == 0) state.behind_since_ms = run.time_ms;
+        // A failed run has a fault only if its query was refused. The view keeps that until a run succeeds.
+        if (self_.format() >= since::faults_that_warn && run.inherited.health != 0 && state.has_result()) {
+            state.inherited = run.inherited;
+            state.inherited.since_ms = state.behind_since_ms;
+        }
     }
     if (erases) TRY(note_erased_rows(view));
     if (erases && run.began < state.asked) state.erases_from = LogIndex(run.began.value + 1);

@@ -3,7 +3,6 @@
 #include "base/ascii.h"
 #include "base/utf8.h"
 #include "binder/tokens.h"
-#include "catalog/refresh_faults.h"
 #include "cluster/shard_calls.h"
 #include "definitions/stored_sql.h"
 #include "planner/refresh.h"
@@ -32,12 +31,18 @@ Error needs_rebuild(const sql::CreateView& view, const auto&... why) {
                       sql::quoted_if_needed(view.name), " REBUILD");
 }
 
-// Marks an error that the definitions cause. Other codes, as that of a shard that is down, pass by themselves.
-Error as_refused_refresh(Error error) {
-    if (error.code == Errc::invalid_argument || error.code == Errc::conflict || error.code == Errc::not_found ||
-        error.code == Errc::unsupported)
-        error.detail.insert(0, catalog::refused_refresh_prefix);
-    return error;
+// Whether the definitions can cause this error. Other codes, as that of a shard that is down, pass by themselves.
+bool can_come_from_definitions(const Error& error) {
+    return error.code == Errc::invalid_argument || error.code == Errc::conflict || error.code == Errc::not_found ||
+           error.code == Errc::unsupported;
+}
+
+// The fault of a view that no run can refresh, whatever rows its inputs have.
+log::Refresh::Fault refused_refresh(const Context& context, const std::string& view, const log::Refresh& run) {
+    const catalog::Fault stopped{.health = catalog::Health::stopped};
+    return {catalog::packed_health(stopped, context.catalog.snapshot()->format), run.time_ms, view,
+            concat("its query was refused: ", run.failure, ". After correcting that, run REFRESH MATERIALIZED VIEW ",
+                   sql::quoted_if_needed(view))};
 }
 
 // Whether the query fails whatever rows its inputs have.
@@ -54,8 +59,11 @@ class RefreshedRows {
     explicit RefreshedRows(const sql::CreateView& view) : view_(view), result_(view) {}
 
     Status add(const std::vector<query::QueryColumn>& described, const std::vector<store::Value>& row) {
-        if (const Status found = places_.empty() ? find_columns(described) : Status(); !found)
-            return as_refused_refresh(found.error());
+        if (places_.empty()) {
+            const Status found = find_columns(described);
+            lacks_columns_ = !found;
+            TRY(Status(found));
+        }
         std::vector<query::OwnedValue>& own = batch_.emplace_back();
         for (const std::size_t place : places_) {
             own.push_back(query::own(row[place]));
@@ -63,6 +71,8 @@ class RefreshedRows {
         }
         return batch_bytes_ < refresh_batch_bytes ? Status() : flush();
     }
+
+    bool lacks_columns() const { return lacks_columns_; }  // with the names and types that the view has stored
 
     Result<std::string> take_changes(const Context& context, ObjectId id) {
         TRY(flush());
@@ -105,17 +115,17 @@ class RefreshedRows {
     query::TableColumns columns_;
     query::OwnedRows batch_;
     std::size_t batch_bytes_ = 0;
+    bool lacks_columns_ = false;
 };
 
 // Fails if the query now reads a relation that it did not read at CREATE. The stored inputs were checked against the
 // creator's key, and they decide who sees the view and which DELETE reaches it.
 Result<RefreshInputs> unchanged_inputs(const Run& run, const sql::CreateView& view) {
-    Result<RefreshInputs> inputs = refresh_inputs(run);
-    if (!inputs) return as_refused_refresh(inputs.error());
+    RefreshInputs inputs = TRY(refresh_inputs(run));
     const std::vector<sql::Printed> stored = sql::notes_in(view, sql::printed_input);
-    for (const record::StreamPtr& relation : inputs.value().relations)
+    for (const record::StreamPtr& relation : inputs.relations)
         if (sql::find_named(stored, relation->name, &sql::Printed::written) == nullptr)
-            return as_refused_refresh(needs_rebuild(view, "a plain view in its query now reads other tables"));
+            return needs_rebuild(view, "a plain view in its query now reads other tables");
     return inputs;
 }
 
@@ -133,8 +143,9 @@ void note_doubts(const Warnings& warnings, log::Refresh::Fault& fault) {
     }
 }
 
+// If it fails, `is_refused` says whether it would have failed with any rows.
 Result<bool> compute_refresh(const Context& context, query::Pool& worker, const sql::CreateView& view,
-                             log::Refresh& entry, const std::function<bool()>& is_wanted) {
+                             log::Refresh& entry, const std::function<bool()>& is_wanted, bool& is_refused) {
     const auth::Caller caller{.peer = "view " + view.name, .name = {}, .only_reads = true};
     Request request = refresh_request(context, view);
     request.binding = apply::encode_binding(apply::binding_of_refreshed(view));
@@ -155,9 +166,13 @@ Result<bool> compute_refresh(const Context& context, query::Pool& worker, const 
     RefreshedRows rows(view);
     RowTaker sink([&](const std::vector<store::Value>& row) { return rows.add(sink.described, row); }, may_go_on);
     const Run run{.context = context, .caller = caller, .request = request, .sink = sink, .refuses_doubts = true};
-    const RefreshInputs inputs = TRY(unchanged_inputs(run, view));
+    const Result<RefreshInputs> found = unchanged_inputs(run, view);
+    is_refused = !found;
+    if (!found) return found.error();
+    const RefreshInputs& inputs = found.value();
     const Result<query::QuerySummary> read = read_rows(run, worker, request.text, sink);
     if (inputs.has_plain_views) TRY(unchanged_inputs(run, view));
+    is_refused = rows.lacks_columns();
     TRY(Status(sink.status));
     if (!read && holds_up_queries)
         return Error{Errc::overloaded,
@@ -167,7 +182,8 @@ Result<bool> compute_refresh(const Context& context, query::Pool& worker, const 
         return make_error(Errc::deadline, "the query took longer than ",
                           record::format_duration(view.refresh.timeout_ms),
                           ": make it faster, or give the view a longer TIMEOUT");
-    if (!read) return is_always_refused(context, view, inputs) ? as_refused_refresh(read.error()) : read.error();
+    is_refused = !read && is_always_refused(context, view, inputs);
+    if (!read) return read.error();
     entry.changes = TRY(rows.take_changes(context, entry.view));
     note_doubts(read.value().warnings, entry.inherited);
     // Nothing tells the refresher of late events, or of a new plain view in another shard.
@@ -219,12 +235,16 @@ bool run_refresh(const Context& context, query::Pool& worker, const sql::CreateV
                  const std::function<bool()>& is_wanted) {
     const std::int64_t began_us = context.clock.monotonic_us();
     entry.time_ms = std::max<std::int64_t>(context.clock.wall_ms(), 1);
-    const Result<bool> is_volatile = compute_refresh(context, worker, stored, entry, is_wanted);
+    bool is_refused = false;
+    const Result<bool> is_volatile = compute_refresh(context, worker, stored, entry, is_wanted, is_refused);
     entry.duration_ms = (context.clock.monotonic_us() - began_us) / 1000;
     if (is_volatile) return is_volatile.value();
     const Error& error = is_volatile.error();
     entry.failure =
         error.detail.empty() ? errc_name(error.code) : std::string(cut_utf8(error.detail, refresh_reason_bytes_max));
+    // A failure that rows can cause leaves the view behind, because one sender's event must not stop all readers.
+    entry.inherited = {};
+    if (is_refused && can_come_from_definitions(error)) entry.inherited = refused_refresh(context, stored.name, entry);
     return true;
 }
 
