@@ -32,7 +32,12 @@ Checked<bool> Session::join_batch(Portal& portal) {
     const pgsql::Translation& translation = portal.translation;
     const bool has_held = held_.count() > 0;
     if (command.kind == Command::Kind::rollback || portal.without_held) return true;
-    if (!may_attempt() || (is_awaited_ && !has_held && !attempt_)) return command.has_only_values();
+    const auto present = commons_.context.catalog.snapshot();
+    const record::StreamPtr target = present->stream(present->declared_name(change.table));
+    const bool is_table = target != nullptr && target->is_table();
+    // An upsert reads the rows that it changes, so it can meet a conflict as an UPDATE can.
+    if (command.has_only_values() && !(is_table && change.has_conflict_clause)) return true;
+    if (!may_attempt() || (is_awaited_ && !has_held && !attempt_)) return false;
     if (command.kind == Command::Kind::query) {
         const auto is_sys = [](const std::string& relation) { return relation.starts_with("sys."); };
         if (is_awaited_ || (!has_held && !attempt_) || !translation.settings.empty() || !translation.signals.empty() ||
@@ -42,10 +47,6 @@ Checked<bool> Session::join_batch(Portal& portal) {
     } else {
         if (!command.is_translated || !command.changes_rows()) return false;
         // The held rows would have to travel to another shard with each statement.
-        const auto present = commons_.context.catalog.snapshot();
-        const record::StreamPtr target = present->stream(present->declared_name(change.table));
-        const bool is_table = target != nullptr && target->is_table();
-        if (command.has_only_values() && (has_held || !is_table || !change.has_conflict_clause)) return true;
         if (command.is_insert() ? target == nullptr || !change.has_values : !is_table || change.must_erase)
             return false;
         if (has_held && change.reads_others && !TRY(read_held_rows(portal))) return false;

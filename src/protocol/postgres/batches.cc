@@ -97,8 +97,7 @@ std::optional<Session::BatchKind> Session::batch_kind(const Prepared& prepared) 
     const RowKind kind = prepared.kept.plan->kind();
     if (!savepoints_.empty()) return kind == RowKind::query ? BatchKind::reads : BatchKind::holds;
     const bool has_held = held_.count() > 0;
-    if (kind == RowKind::append || kind == RowKind::insert || (kind == RowKind::merge && has_held))
-        return BatchKind::holds;
+    if (kind == RowKind::append || kind == RowKind::insert) return BatchKind::holds;
     if (kind == RowKind::lock || (erases(prepared.command) && !attempt_) || (has_held && !may_attempt()))
         return std::nullopt;
     if (kind == RowKind::query) return has_held && !attempt_ ? std::nullopt : std::optional(BatchKind::reads);
@@ -187,7 +186,7 @@ Checked<> Session::run_batch(std::string_view bytes, bool may_wait_for_input, st
             if (!count) break;
             counts.emplace_back(&next->prepared->command, *count);
             const RowKind ran = next->prepared->kept.plan->kind();
-            has_edit |= ran == RowKind::update || ran == RowKind::deletion || (ran == RowKind::merge && !has_held);
+            has_edit |= ran == RowKind::update || ran == RowKind::deletion || ran == RowKind::merge;
             used += next->size;
             if (next->is_parsed) parsed = next->prepared;
             next = execution_at(bytes.substr(used));

@@ -338,7 +338,8 @@ Checked<std::int64_t> Session::store_streams(Engine& engine, const Job& job) {
         const std::string what = concat(rows.seen.empty() ? "INSERT INTO " : "changes to ", rows.stream);
         Checked<Answer> result = engine.store_held(job, std::move(rows));
         // A client repeats the transaction after 40001, and would repeat what is stored.
-        if (!result && stored > 0 && result.error().state == "40001") result.error().state = "55000";
+        const bool has_stored = stored > 0 || (savepoints_.empty() && !attempt_ && !done_.empty());
+        if (!result && has_stored && result.error().state == "40001") result.error().state = "55000";
         Answer answer = TRY(std::move(result));
         notify("NOTICE", "00000", answer.warnings);
         note_done(what, answer.changed);

@@ -1,8 +1,5 @@
-// COPY FROM STDIN in a session. Its rows are stored in batches as they arrive. An error drops the batch that has begun,
-// so what stays is always a beginning of the input.
-//
-// A transaction holds a COPY that has only one batch. Drivers open a transaction around any load, so such rows are
-// stored early where a later statement would be refused because of them.
+// COPY FROM STDIN in a session. Its rows are stored in batches as they arrive, whether or not a transaction is open. An
+// error drops the batch that has begun, so what stays is always a beginning of the input.
 #include "base/limits.h"
 #include "base/reason.h"
 #include "base/text.h"
@@ -25,9 +22,8 @@ constexpr std::int64_t copy_batch_rows = 50'000;
 // COMMIT stores the held changes after the copied rows, so it would delete or overwrite those.
 Problem copy_before_held_rows(const std::string& table) {
     return {"0A000",
-            concat("this COPY cannot wait for COMMIT, because it is too large or for another shard, so it cannot "
-                   "replace rows after this transaction has changed ",
-                   table, ". COMMIT before the COPY, or use INSERT ... VALUES, which waits for COMMIT")};
+            concat("COPY stores its rows at once, so it cannot replace rows after this transaction has changed ", table,
+                   ". COMMIT before the COPY, or use INSERT ... VALUES, which waits for COMMIT")};
 }
 
 }  // namespace
@@ -67,6 +63,7 @@ Checked<> Session::begin_copy(const Command& command) {
     const bool is_table = TRY(engine_->may_be_table(job, command.table));
     target.needs_new_keys = is_table && !options.replaces;
     const bool overwrites = options.replaces || sql::names_deleted_column(command.columns);
+    if (is_table && overwrites && held_.find(command.table) != nullptr) return copy_before_held_rows(command.table);
     const bool is_binary_copy = options.format == CopyOptions::Format::binary;
     std::string body(1, is_binary_copy ? '\1' : '\0');
     put16(body, std::ssize(columns));
@@ -84,8 +81,6 @@ Checked<> Session::begin_copy(const Command& command) {
     began_us_.reset();
     copying_.emplace(Copying{command.table, CopyReader(options, std::move(columns)), std::move(opened), Share(memory_),
                              name_bytes, commons_.clock.monotonic_us()});
-    copying_->overwrites = is_table && overwrites;
-    copying_->may_hold = !savepoints_.empty();
     put_message(output, 'G', body);
     return {};
 }
@@ -123,87 +118,25 @@ Checked<> Session::handle_in_copy(Copying& copying, const Message& message) {
     return {};
 }
 
-Result<bool> Session::hold_copied(Copying& copying) {
-    return copying.target->hold(copying.batch, held_.find(copying.stream), [this](statement::HeldRows rows) {
-        const HeldInserts::Mark before = held_.mark();
-        if (held_.add(std::move(rows), true) && !held_.is_half_full() && !commons_.memory.is_half_used()) return true;
-        held_.go_back_to(before);
-        return false;
-    });
-}
-
-bool Session::needs_copies_stored(const Command& command, const HeldReads& reads) const {
-    if (!held_.find_copied()) return false;
-    if (command.has_query()) return misses_held_rows(reads);
-    if (command.kind != Command::Kind::own_change) return false;
-    if (command.is_translated) return held_.is_half_full() || (command.change.reads_others && misses_held_rows(reads));
-    // A definition may read the rows, or change their table. A destructive statement is refused anyway.
-    return !command.is_destructive && (command.tag != "CREATE TABLE" || command.definition || command.has_subquery);
-}
-
-Checked<> Session::store_held_copies() {
-    if (!held_.find_copied()) return {};
-    const Job job = TRY(begin_write(""));
-    Engine& engine = *std::exchange(engine_, nullptr);
-    while (const std::optional<std::size_t> place = held_.find_copied()) {
-        const std::string stream = held_.all()[*place].stream;
-        // After an error they are still held, because the transaction can go on from a savepoint.
-        const Answer answer = TRY(engine.store_held(job, held_.all()[*place]));
-        held_.remove(*place);
-        for (Savepoint& savepoint : savepoints_)
-            if (*place < savepoint.held.size())
-                savepoint.held.erase(savepoint.held.begin() + static_cast<std::ptrdiff_t>(*place));
-        notify("NOTICE", "00000", answer.warnings);
-        reads_.forget(commons_.context, stream);
-        // For a savepoint, what counts is when the COPY ran.
-        const std::uint64_t last_change = std::max(last_change_, last_held_copy_);
-        note_done("COPY " + stream, answer.changed);
-        last_change_ = last_change;
-        last_copy_ = std::max(last_copy_, last_held_copy_);
-    }
-    began_us_.reset();
-    return {};
-}
-
-Checked<> Session::store_copied_batch(Copying& copying) {
-    copying.may_hold &= copying.has_ended;
-    if (!copying.may_hold) TRY(store_held_copies());  // they have come first
-    if (!copying.may_hold && copying.overwrites && held_.find(copying.stream) != nullptr)
-        return copy_before_held_rows(copying.stream);
-    TRY(begin_write(copying.stream));
-    engine_ = nullptr;
-    began_us_.reset();
-    Status stored;
-    if (!copying.may_hold) {
-        stored = copying.target->store(copying.batch);
-    } else if (const Result<bool> is_held = hold_copied(copying); !is_held) {
-        stored = is_held.error();
-    } else if (is_held.value()) {
-        copying.is_held = true;
-        last_held_copy_ = ++last_number_;
-    } else {
-        copying.may_hold = false;
-        wanted_ = Need::write;
-        return Problem();
-    }
-    if (stored) return {};
-    Problem problem = problem_of(stored.error());
-    if (stored.error().reason == Reason::repeated_key && !copying.may_hold && held_.find(copying.stream) != nullptr)
-        problem.message = concat("a key of this COPY repeats, or is already in ", copying.stream,
-                                 ". A COPY that cannot wait for COMMIT does not see the rows that its transaction has "
-                                 "deleted: COMMIT before the COPY, or use INSERT ... VALUES");
-    if (stored.error().code == Errc::timed_out && !copying.may_hold)
-        append_all(problem.message, ". The last ",
-                   people_count_of(copying.reader.rows() - copying.target->done(), "row"), " may be stored too");
-    if (stored.error().code != Errc::overloaded) return problem;
-    wanted_ = Need::pause;
-    return Problem();
-}
-
 Checked<> Session::store_copied(Copying& copying) {
     const std::int64_t limit_ms = variables_.timeout_ms();
     if (limit_ms > 0 && commons_.clock.monotonic_us() - copying.began_us >= limit_ms * 1000) return out_of_time();
-    TRY(store_copied_batch(copying));
+    TRY(begin_write(copying.stream));
+    engine_ = nullptr;
+    began_us_.reset();
+    if (const Status stored = copying.target->store(copying.batch); !stored) {
+        Problem problem = problem_of(stored.error());
+        if (stored.error().reason == Reason::repeated_key && held_.find(copying.stream) != nullptr)
+            problem.message = concat("a key of this COPY repeats, or is already in ", copying.stream,
+                                     ". COPY does not see the rows that its transaction has deleted: COMMIT before "
+                                     "the COPY, or use INSERT ... VALUES");
+        if (stored.error().code == Errc::timed_out)
+            append_all(problem.message, ". The last ",
+                       people_count_of(copying.reader.rows() - copying.target->done(), "row"), " may be stored too");
+        if (stored.error().code != Errc::overloaded) return problem;
+        wanted_ = Need::pause;
+        return Problem();
+    }
     std::string().swap(copying.batch);
     if (!copying.share.resize(copying.reader.held_bytes())) return out_of_memory();
     copying.is_due = false;
@@ -212,24 +145,22 @@ Checked<> Session::store_copied(Copying& copying) {
     if (!warnings) return problem_of(warnings.error());
     notify("WARNING", "01000", warnings.value());
     put_texts(output, 'C', {concat("COPY ", copying.target->stored())});
-    const bool stays = copying.target->stored() > 0 && !savepoints_.empty() && !copying.is_held;
+    const bool stays = copying.target->stored() > 0 && !savepoints_.empty();
     end_copy();
     if (stays) last_copy_ = last_change_;
     return {};
 }
 
 void Session::end_copy() {
-    if (copying_ && !copying_->may_hold) {
-        if (copying_->target->stored() > 0) note_done("COPY " + copying_->stream, copying_->target->stored());
-        reads_.forget(commons_.context, copying_->stream);
-    }
+    if (copying_ && copying_->target->stored() > 0) note_done("COPY " + copying_->stream, copying_->target->stored());
+    if (copying_) reads_.forget(commons_.context, copying_->stream);
     copying_.reset();
 }
 
 std::string Session::copy_progress() const {
     if (!copying_) return {};
     const statement::CopyIn& target = *copying_->target;
-    if (target.stored() == 0 || copying_->is_held) return ". COPY has stored no rows";
+    if (target.stored() == 0) return ". COPY has stored no rows";
     return concat(". COPY has stored ", people_count_of(target.stored(), "row"), " of the first ",
                   people_count(target.done()), " of its input, and they stay");
 }

@@ -1,6 +1,5 @@
 #include "postgres/held_inserts.h"
 
-#include "base/check.h"
 #include "binder/tokens.h"
 #include "statement/held_rows.h"
 
@@ -10,14 +9,6 @@
 namespace weir::postgres {
 
 using statement::HeldRows;
-
-namespace {
-
-std::size_t held_size(const HeldRows& rows) {
-    return rows.lines.size() + rows.seen.size();
-}
-
-}  // namespace
 
 void append_rows(HeldRows& rows, const HeldRows& more) {
     if (more.count == 0 && more.seen.empty()) return;
@@ -50,35 +41,14 @@ std::int64_t HeldInserts::count() const {
 std::size_t HeldInserts::bytes() const {
     std::size_t sum = 0;
     for (const HeldRows& rows : streams_)
-        sum += sizeof rows + held_size(rows);
+        sum += sizeof rows + rows.lines.size() + rows.seen.size();
     return sum;
 }
 
-bool HeldInserts::is_half_full() const {
-    return bytes() > HeldRows::bytes_max / 2 || count() > HeldRows::count_max / 2;
-}
-
-std::optional<std::size_t> HeldInserts::find_copied() const {
-    for (std::size_t i = 0; i < streams_.size(); ++i)
-        if (streams_[i].count > 0 && copied_bytes_[i] == held_size(streams_[i])) return i;
-    return std::nullopt;
-}
-
-void HeldInserts::remove(std::size_t place) {
-    CHECK(place < streams_.size());
-    streams_.erase(streams_.begin() + static_cast<std::ptrdiff_t>(place));
-    copied_bytes_.erase(copied_bytes_.begin() + static_cast<std::ptrdiff_t>(place));
-    (void)share_.resize(bytes());  // it shrinks
-}
-
-bool HeldInserts::add(HeldRows rows, bool is_copied) {
-    const std::size_t copied = is_copied ? held_size(rows) : 0;
+bool HeldInserts::add(HeldRows rows) {
     if (const auto same = std::ranges::find(streams_, rows.id, &HeldRows::id); same == streams_.end()) {
         streams_.push_back(std::move(rows));
-        copied_bytes_.push_back(copied);
     } else {
-        std::size_t& before = copied_bytes_[static_cast<std::size_t>(same - streams_.begin())];
-        if (before == held_size(*same)) before += copied;
         append_rows(*same, rows);
     }
     return bytes() <= HeldRows::bytes_max && count() <= HeldRows::count_max && share_.resize(bytes());
@@ -93,7 +63,6 @@ HeldInserts::Mark HeldInserts::mark() const {
 
 void HeldInserts::go_back_to(const Mark& mark) {
     streams_.resize(std::min(streams_.size(), mark.size()));
-    copied_bytes_.resize(streams_.size());
     for (std::size_t i = 0; i < streams_.size(); ++i) {
         if (streams_[i].index.bytes > mark[i].lines) streams_[i].index = {};
         streams_[i].lines.resize(mark[i].lines);
@@ -103,14 +72,12 @@ void HeldInserts::go_back_to(const Mark& mark) {
         streams_[i].count = mark[i].count;
         if (!mark[i].erases) streams_[i].erasure.clear();
         streams_[i].keeps_history = mark[i].keeps_history;
-        copied_bytes_[i] = std::min(copied_bytes_[i], held_size(streams_[i]));
     }
     (void)share_.resize(bytes());  // it shrinks
 }
 
 std::vector<HeldRows> HeldInserts::take() {
     (void)share_.resize(0);
-    copied_bytes_.clear();
     return std::exchange(streams_, {});
 }
 

@@ -1,5 +1,5 @@
-// The rows of a session's INSERTs, UPDATEs, DELETEs and COPYs that wait for COMMIT or Sync, by stream, in the order of
-// the streams' first rows.
+// The rows of a session's INSERTs, UPDATEs and DELETEs that wait for COMMIT or Sync, by stream, in the order of the
+// streams' first rows.
 #pragma once
 
 #include "postgres/budget.h"
@@ -7,7 +7,6 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <optional>
 #include <span>
 #include <string_view>
 #include <vector>
@@ -32,11 +31,7 @@ class HeldInserts {
     const statement::HeldRows* find(std::string_view stream) const;  // null: it holds none for that name
     std::span<const statement::HeldRows> all() const { return streams_; }
     // False: the rows are now above their limit, or above the session's memory. Store them, or go back to a mark.
-    [[nodiscard]] bool add(statement::HeldRows rows, bool is_copied = false);
-    bool is_half_full() const;
-    // The place in all() of a stream whose rows have all come from COPY.
-    std::optional<std::size_t> find_copied() const;
-    void remove(std::size_t place);  // each Mark must lose that place too
+    [[nodiscard]] bool add(statement::HeldRows rows);
     Mark mark() const;
     void go_back_to(const Mark& mark);  // an empty one drops all
     std::vector<statement::HeldRows> take();
@@ -45,7 +40,6 @@ class HeldInserts {
     std::size_t bytes() const;
 
     std::vector<statement::HeldRows> streams_;
-    std::vector<std::size_t> copied_bytes_;  // of each stream: how much of its beginning has come from COPY
     Share share_;
 };
 

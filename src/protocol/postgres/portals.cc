@@ -100,10 +100,6 @@ Checked<std::shared_ptr<Session::Portal>> Session::bind(const std::shared_ptr<co
     } else if (!columns) {
         columns = TRY(columns_without_query(command));
     }
-    if (needs_copies_stored(command, held)) {
-        TRY(store_held_copies());
-        return Problem();  // the translation may read those rows
-    }
     std::optional<std::vector<pgsql::Parameter>> kept_parameters;
     if (!is_in_block && held_.count() > 0 && (command.kind == Verb::query || command.change.reads_others))
         kept_parameters.emplace(parameters.begin(), parameters.end());
@@ -351,7 +347,6 @@ Checked<> Session::add_savepoint(const std::optional<std::string>& name) {
 void Session::roll_back_to(const Savepoint& savepoint) {
     variables_ = savepoint.variables;
     held_.go_back_to(savepoint.held);
-    last_held_copy_ = std::min(last_held_copy_, savepoint.number - 1);
     std::erase_if(portals_, [&](const auto& one) { return one.second->number > savepoint.number; });
     has_failed_ = false;
 }
@@ -359,7 +354,7 @@ void Session::roll_back_to(const Savepoint& savepoint) {
 void Session::end_transaction() {
     savepoints_.clear();
     lasting_.clear();
-    last_copy_ = last_held_copy_ = 0;
+    last_copy_ = 0;
     end_attempt();
     reads_ = {};
     held_.go_back_to({});

@@ -150,8 +150,6 @@ class Session {
         std::int64_t began_us = 0;
         std::string batch = {};  // the rows that are read and not stored
         bool is_due = false, has_ended = false;
-        bool overwrites = false;                // it may replace or delete rows of a table
-        bool may_hold = true, is_held = false;  // until COMMIT
     };
     struct Attempt {  // see attempts.cc
         Share share;
@@ -295,11 +293,6 @@ class Session {
     Checked<> on_copy_data(std::string_view bytes, std::size_t& size);
     Checked<> handle_in_copy(Copying& copying, const Message& message);
     Checked<> store_copied(Copying& copying);
-    Checked<> store_copied_batch(Copying& copying);
-    Result<bool> hold_copied(Copying& copying);
-    // Says whether the statement needs the held rows of a COPY to be stored.
-    bool needs_copies_stored(const Command& command, const HeldReads& reads) const;
-    Checked<> store_held_copies();
     void end_copy();
 
     static constexpr int attempts_max = 3;
@@ -319,12 +312,11 @@ class Session {
     std::vector<Savepoint> savepoints_;  // empty: no transaction is open
     HeldInserts held_{memory_};
     statement::ReadVersions reads_;
-    Done done_, lasting_;               // of this batch, and of this transaction
-    std::uint64_t last_change_ = 0;     // its number among portals and savepoints
-    std::uint64_t last_copy_ = 0;       // the same for a COPY that has succeeded; 0: this transaction has none
-    bool ends_batch_ = false;           // the present statement is known to be its last
-    bool is_awaited_ = false;           // it is the last, or a Flush follows it
-    std::uint64_t last_held_copy_ = 0;  // as `last_copy_`, for a COPY whose rows were held
+    Done done_, lasting_;            // of this batch, and of this transaction
+    std::uint64_t last_change_ = 0;  // its number among portals and savepoints
+    std::uint64_t last_copy_ = 0;    // the same for a COPY that has succeeded; 0: this transaction has none
+    bool ends_batch_ = false;        // the present statement is known to be its last
+    bool is_awaited_ = false;        // it is the last, or a Flush follows it
     std::uint64_t last_number_ = 0;
     bool has_failed_ = false;   // the open transaction
     bool awaits_sync_ = false;  // after an error in the extended protocol

@@ -14,7 +14,6 @@
 #include "catalog/mirrored_topics.h"
 #include "catalog/undo.h"
 #include "record/json_syntax.h"
-#include "record/now_default.h"
 #include "record/rejection_reason.h"
 #include "sql/on_conflict.h"
 #include "statement/detail/run.h"
@@ -29,6 +28,9 @@
 #include <utility>
 
 namespace weir::statement {
+namespace {
+
+constexpr std::size_t copy_warnings_max = 8;
 
 struct CopiedBatch {
     ObjectId id = {};
@@ -39,13 +41,7 @@ struct CopiedBatch {
     std::uint64_t bytes = 0;  // of its events
     std::vector<std::string> warnings = {};
     Reason first_reason = Reason::invalid_value;  // of first_rejection
-
-    std::uint32_t taken() const { return is_refused ? 0 : stored + duplicates; }
 };
-
-namespace {
-
-constexpr std::size_t copy_warnings_max = 8;
 
 void copy_call_fields(auto& wire, auto& target, auto& values) {
     wire(target.stream, target.columns, target.time_zone, target.id, values);
@@ -88,13 +84,12 @@ Result<std::string> events_of(const RowEvents& events, std::string_view values) 
     return lines;
 }
 
-// With `request.held`, it stores nothing.
 Result<CopiedBatch> copy_here(const Context& context, const auth::Caller& caller, const CopyTarget& target,
-                              std::string_view values, const Request& request = {.text = {}}) {
+                              std::string_view values) {
     if (values.empty()) {  // another node may just have created or altered the stream
-        Request names{.text = {}, .committed = context.catalog.home().committed(), .needs_only_definitions = true};
-        use_known_stream(context, names, target.stream);
-        TRY(wait_for_writes(context, names, names.timeout_ms));
+        Request request{.text = {}, .committed = context.catalog.home().committed(), .needs_only_definitions = true};
+        use_known_stream(context, request, target.stream);
+        TRY(wait_for_writes(context, request, request.timeout_ms));
     }
     const record::StreamPtr stream =
         values.empty() ? TRY(writable_stream(context, caller, target.stream))
@@ -105,25 +100,13 @@ Result<CopiedBatch> copy_here(const Context& context, const auth::Caller& caller
     CopiedBatch batch{.id = stream->id, .bytes = lines.size()};
     if (lines.empty()) return batch;
     TRY(catalog::check_not_appending(*context.catalog.snapshot(), stream->name));
+    const Request request{.text = {}};
     EachRow none;
-    const Run run{context, caller, request, none};
-    const bool needs_new_keys =
-        target.needs_new_keys && stream->is_table() && !sql::names_deleted_column(target.columns);
-    constexpr std::string_view advice = "To replace rows, add the option (ON_CONFLICT replace)";
-    replica::IngestOutcome outcome;
-    if (request.held == nullptr) {
-        outcome = needs_new_keys ? insert_new_rows(run, stream, lines, advice)
-                                 : context.insert(stream, std::move(lines), {}, false);
-    } else {
-        if (record::has_now_defaults(stream->schema))  // the transaction must see the times that will be stored
-            lines = TRY(record::with_now_defaults(stream->schema, record::BodyShape::ndjson, lines,
-                                                  context.clock.wall_ms(), HeldRows::bytes_max));
-        outcome = context.insert(stream, lines, {}, true);
-        if (outcome.status && outcome.errors.empty())
-            *request.held = needs_new_keys ? TRY(hold_new_rows(run, stream, std::move(lines), advice))
-                                           : HeldRows{stream->name, stream->id, std::move(lines),
-                                                      outcome.accepted + outcome.duplicates};
-    }
+    replica::IngestOutcome outcome =
+        target.needs_new_keys && stream->is_table() && !sql::names_deleted_column(target.columns)
+            ? insert_new_rows({context, caller, request, none}, stream, lines,
+                              "To replace rows, add the option (ON_CONFLICT replace)")
+            : context.insert(stream, std::move(lines), {}, false);
     if (!outcome.errors.empty()) {
         batch.is_refused = true;
         batch.rejected = 1;
@@ -199,33 +182,15 @@ Status CopyIn::open() {
     return {};
 }
 
-Status CopyIn::check_rate() const {
-    auth::Meter* meter = caller_.meter;
-    if (meter == nullptr || meter->wait_us(context_.clock.monotonic_us()) <= 0) return {};
-    meter->count_throttled();
-    return make_error(Errc::overloaded, "API key ", caller_.name, " is above its rate limit");
-}
-
-Result<bool> CopyIn::hold(const std::string& values, const HeldRows* earlier,
-                          const std::function<bool(HeldRows)>& keep) {
-    if (values.empty()) return true;
-    if (shard_ != context_.catalog.home().id() || listed_.is_cancelled()) return false;
-    TRY(check_rate());
-    HeldRows rows;
-    Result<CopiedBatch> checked =
-        copy_here(context_, caller_, target_, values, {.text = {}, .held = &rows, .earlier = earlier});
-    if (!checked && checked.error().reason == Reason::repeated_key) fail(checked.error());  // as in store()
-    const CopiedBatch batch = TRY(std::move(checked));
-    if (rows.count > 0 && !keep(std::move(rows))) return false;
-    TRY(count(batch));
-    return true;
-}
-
 Status CopyIn::store(const std::string& values) {
     if (listed_.is_cancelled()) return Error{Errc::cancelled, "CANCEL QUERY has stopped this COPY"};
     if (values.empty()) return {};
     const std::int64_t now_us = context_.clock.monotonic_us();
-    TRY(check_rate());
+    auth::Meter* meter = caller_.meter;
+    if (meter != nullptr && meter->wait_us(now_us) > 0) {
+        meter->count_throttled();
+        return make_error(Errc::overloaded, "API key ", caller_.name, " is above its rate limit");
+    }
     Result<CopiedBatch> sent = copy_in_shard(context_, shard_, caller_, target_, values);
     const bool has_changed = sent ? !sent.value().is_refused && sent.value().stored + sent.value().rejected > 0
                                   : sent.error().code == Errc::timed_out;
@@ -236,14 +201,11 @@ Status CopyIn::store(const std::string& values) {
     // The port's own report of the failure has no reason, so the log would keep the key's value.
     if (!sent && sent.error().reason == Reason::repeated_key) fail(sent.error());
     const CopiedBatch batch = TRY(std::move(sent));
-    if (caller_.meter != nullptr && batch.busy.empty()) caller_.meter->charge(batch.taken(), batch.bytes, now_us);
-    return count(batch);
-}
-
-Status CopyIn::count(const CopiedBatch& batch) {
     if (!batch.busy.empty()) return Error{Errc::overloaded, batch.busy};
     const std::int64_t done_before = done();
-    for (std::uint32_t i = 0; i < batch.taken(); ++i)
+    const std::uint32_t count = batch.is_refused ? 0 : batch.stored + batch.duplicates;
+    if (meter != nullptr) meter->charge(count, batch.bytes, now_us);
+    for (std::uint32_t i = 0; i < count; ++i)
         listed_.count_row();
     if (!batch.is_refused) {
         stored_ += batch.stored;

@@ -10,10 +10,8 @@
 #include "base/warning.h"
 #include "query/query_log.h"
 #include "statement/context.h"
-#include "statement/execute.h"
 
 #include <cstdint>
-#include <functional>
 #include <string>
 #include <vector>
 
@@ -27,8 +25,6 @@ struct CopyTarget {
     bool needs_new_keys = false;  // a row must not replace one of a table
 };
 
-struct CopiedBatch;
-
 class CopyIn {
   public:
     // `context` and `caller` outlive it.
@@ -41,9 +37,6 @@ class CopyIn {
     // invalid_argument (a row was rejected, and so the batch); already_exists (so has a key that is not
     // new); cancelled; those of ingest.
     Status store(const std::string& values);
-    // The same, but it only checks the rows, and offers them to `keep` (held_rows.h). `earlier` is as in Request.
-    // False: `keep` has declined, or the stream is in another shard, so nothing has happened.
-    Result<bool> hold(const std::string& values, const HeldRows* earlier, const std::function<bool(HeldRows)>& keep);
     // Returns the warnings.
     Result<Warnings> finish();
     void fail(Error error);  // for the query log, if it has not ended yet
@@ -52,9 +45,6 @@ class CopyIn {
     std::int64_t stored() const { return stored_; }
 
   private:
-    Status check_rate() const;
-    Status count(const CopiedBatch& batch);
-
     const Context& context_;
     const auth::Caller& caller_;
     CopyTarget target_;

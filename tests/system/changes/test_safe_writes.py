@@ -138,12 +138,12 @@ def test_safe_writes_a_commit_never_deletes_the_rows_of_its_own_copy():
         for name in "t", "other":
             server.sql(f"CREATE TABLE {name} (id INTEGER PRIMARY KEY, n INTEGER)")
         server.sql("INSERT INTO t VALUES (1, 1), (2, 2)")
-        for change, options in (("TRUNCATE t", ""), ("TRUNCATE t", "(ON_CONFLICT replace)"),
-                                ("UPDATE T SET n = 0", "(ON_CONFLICT replace)"),
-                                ("INSERT INTO other VALUES (1, 1)", "(ON_CONFLICT replace)")):
+        for change, options, want in (("TRUNCATE t", "", "23505"), ("TRUNCATE t", "(ON_CONFLICT replace)", "0A000"),
+                                      ("UPDATE T SET n = 0", "(ON_CONFLICT replace)", "0A000"),
+                                      ("INSERT INTO other VALUES (1, 1)", "(ON_CONFLICT replace)", None)):
             session.execute("BEGIN")
             session.execute(change)
-            assert copied(session, f"COPY t FROM STDIN {options}", [1, 2]) is None, change
+            assert copied(session, f"COPY t FROM STDIN {options}", [1, 2]) == want, change
             session.execute("COMMIT")
             assert server.sql("SELECT * FROM t ORDER BY id") == [[1, 1], [2, 2]], change
         session.execute("BEGIN; TRUNCATE t")

@@ -67,12 +67,13 @@ def test_postgres_batches_of_many_messages_store_all_or_nothing(server: Postgres
     assert rows(session, "SELECT count(*), sum(n) FROM a") == [(2000, 3003)]
 
 
-@pytest.mark.parametrize("end", ("S", "HS"))
-def test_postgres_batches_run_again_after_a_conflict(server: PostgresServer, end: str) -> None:
+@pytest.mark.parametrize("end, edits", (
+    ("S", ("UPDATE a SET n = n + 10 WHERE id = 1", "UPDATE a SET n = n + 10 WHERE n > 100 RETURNING n")),
+    ("HS", ("UPDATE a SET n = n + 10 WHERE id = 1", "UPDATE a SET n = n + 10 WHERE n > 100 RETURNING n")),
+    ("S", (UPSERT % (1, 20), "SELECT 1"))))
+def test_postgres_batches_run_again_after_a_conflict(server: PostgresServer, end: str, edits: Sequence[str]) -> None:
     other, wire = connect(server.postgres), Wire(server.postgres)
-    statements = ("INSERT INTO notes VALUES (1, 1)", "UPDATE a SET n = n + 10 WHERE id = 1",
-                  "UPDATE a SET n = n + 10 WHERE n > 100 RETURNING n")
-    for place, statement in enumerate(statements):
+    for place, statement in enumerate(("INSERT INTO notes VALUES (1, 1)", *edits)):
         name = b"p%d\0" % place
         wire.send("P", name + statement.encode() + bytes(3))
         wire.send("B", b"\0" + name + struct.pack(">hhh", 0, 0, 0))

@@ -138,10 +138,9 @@ def test_postgres_copy_and_delete_are_not_rolled_back_in_silence() -> None:
     with PostgresServer() as server, connect(server.postgres) as session:
         session.execute(CHECKED)
         notices = notices_of(session)
-        session.execute("CREATE STREAM other (n INTEGER)")
-        session.execute("BEGIN; INSERT INTO other VALUES (9); SAVEPOINT before")
+        session.execute("BEGIN; INSERT INTO s VALUES (9); SAVEPOINT before")
         assert copy(session, "COPY s FROM STDIN", "1\n2\n3\n") == 3
-        session.execute("SAVEPOINT after; SELECT _offset FROM s; ROLLBACK TO after")  # it needs them stored
+        session.execute("SAVEPOINT after; ROLLBACK TO after")
         assert notices == []
         for undo in "ROLLBACK TO before", "ROLLBACK":
             assert failure(session, undo).startswith("0A000 ROLLBACK cannot undo this, so it stays: COPY s (3 rows)")
@@ -149,60 +148,13 @@ def test_postgres_copy_and_delete_are_not_rolled_back_in_silence() -> None:
         assert notices == []
         for change in "DELETE FROM s WHERE n = 1", "DROP STREAM s", "INSERT INTO s SELECT * FROM s":
             assert failure(session, f"{change}; SELECT 1; ROLLBACK").startswith("25001 the ROLLBACK in this query")
-        assert numbers(server) == [1, 2, 3] and numbers(server, "other") == []
+        assert numbers(server) == [1, 2, 3]
         with session.pipeline():  # its statements arrive one by one
             session.execute("DELETE FROM s WHERE n = 1")
             session.execute("ROLLBACK")
         assert notices[-1] == "ROLLBACK cannot undo this, so it stays: DELETE (1 row)"
         session.execute("DELETE FROM s WHERE n = 2; COMMIT; ROLLBACK")
         assert numbers(server) == [3] and "cannot undo" not in notices[-1]
-
-
-def test_postgres_copy_waits_for_commit() -> None:
-    with PostgresServer() as server, connect(server.postgres, autocommit=False) as session:
-        server.sql(CHECKED)
-        server.sql("CREATE TABLE t (n INTEGER PRIMARY KEY, at TIMESTAMP DEFAULT now())")
-        for name, bad, want in ("s", "0\n", "23514 row 1"), ("t", "1\n", "23505"):
-            load = f"COPY {name} (n) FROM STDIN"
-            assert copy(session, load, "1\n2\n") == 2
-            assert session.execute(f"SELECT count(*) FROM {name}").fetchall() == [(2,)] and numbers(server, name) == []
-            session.rollback()
-            assert copy(session, load, "1\n") == 1
-            assert str(copy(session, load, bad)).startswith(want)
-            session.commit()
-            assert numbers(server, name) == []
-            assert copy(session, load, "1\n") == 1
-            session.execute("SAVEPOINT p")
-            assert copy(session, load, "2\n") == 1
-            session.execute("ROLLBACK TO p")
-            assert copy(session, load, "3\n") == 1
-            held = session.execute(f"SELECT * FROM {name} ORDER BY n").fetchall()
-            session.commit()
-            assert numbers(server, name) == [1, 3]
-            assert session.execute(f"SELECT * FROM {name} ORDER BY n").fetchall() == held
-
-
-def test_postgres_copy_stores_its_held_rows_for_what_needs_them() -> None:
-    with PostgresServer() as server, connect(server.postgres, autocommit=False) as session:
-        server.sql(WIDE + " PARTITIONS 1")
-        server.sql("CREATE MATERIALIZED VIEW total AS SELECT count(*) AS n FROM wide")
-        server.sql("CREATE TABLE t (n INTEGER PRIMARY KEY, note TEXT)")
-        assert copy(session, "COPY wide FROM STDIN", "-2\tx\n") == 1
-        session.execute("INSERT INTO t (n) VALUES (1); SAVEPOINT p; INSERT INTO t (n) VALUES (2)")
-        assert session.execute("TABLE total").fetchall() == [(1,)]
-        session.execute("ROLLBACK TO p")
-        assert copy(session, "COPY wide FROM STDIN", "-1\tx\n") == 1
-        assert copy(session, "COPY wide FROM STDIN", WIDE_ROWS) == 300
-        session.commit()
-        assert server.sql("SELECT n FROM wide ORDER BY _offset") == [[n] for n in range(-2, 300)]
-        assert copy(session, "COPY t (n) FROM STDIN", "3\n") == 1
-        session.execute("CREATE MATERIALIZED VIEW counted AS SELECT count(*) AS n FROM t")
-        assert numbers(server, "t") == [1, 3]
-        session.commit()
-        session.execute("TRUNCATE t")
-        assert str(copy(session, "COPY t FROM STDIN (ON_CONFLICT replace)", WIDE_ROWS)).startswith("0A000 this COPY")
-        session.rollback()
-        assert numbers(server, "t") == [1, 3]
 
 
 def test_postgres_copy_takes_an_empty_text_only_for_text() -> None:
