@@ -308,13 +308,13 @@ def test_per_customer_key_and_warnings_hold_across_shards() -> None:
             cluster.start()
             first = cluster.nodes[0]
             define(first, " SHARD 1")
+            sql(first, "CREATE TABLE docs (id INTEGER PRIMARY KEY, org INTEGER) SHARD 1 "
+                       "PER CUSTOMER (org) KEY UNIQUE ACROSS CUSTOMERS")
             key = add_key(first, "backend", "role=writer&per_customer=true")
             plain, bi = add_key(first, "plain", "role=reader"), add_key(first, "bi", "role=reader&all_customers=true")
             sql(first, "CREATE MATERIALIZED VIEW mixed AS SELECT page, count(*) AS n FROM events GROUP BY 1")
             sql(first, "CREATE STREAM near (page TEXT) SHARD 0")
             sql(first, "CREATE QUERY of_mixed AS SELECT page FROM mixed")
-            sql(first, "CREATE TABLE docs (id INTEGER PRIMARY KEY, org INTEGER) SHARD 1 "
-                       "PER CUSTOMER (org) KEY UNIQUE ACROSS CUSTOMERS")
             for node in cluster.nodes:
                 reads_only_for_a_customer(node, key)
                 assert answer(node, "INSERT OR REPLACE INTO docs VALUES (1, 7)", key=key)[0] == 403

@@ -183,7 +183,7 @@ def test_the_sink_of_a_view_with_keep_passes_on_deletions_and_loses_their_dead_l
         wait_for(lambda: server.sql("SELECT count(*) FROM h") == [[3]], "KEEP removes November")
         server.sql("DELETE FROM u WHERE id IN ('a', 'b') REBUILD")
         becomes(lambda: postgres.rows("SELECT n FROM h"), ["1"], "the deletion")
-        assert server.sql(letters) == [[1]]
+        wait_for(lambda: server.sql(letters) == [[1]], "the sink has stored its progress")
         wait_for(lambda: not files_with(server, "erased-q7"), "the value is erased")
 
 

@@ -49,7 +49,7 @@ def test_limit_of_the_files_that_a_source_remembers() -> None:
             put_file(f"{files.path}/{n}.ndjson", b"{}\n")
         server.sql("CREATE SOURCE a FROM out('*.ndjson') INTO s")
         becomes(lambda: server.sql("SELECT count(*) FROM s"), [[10]], "the files")
-        assert state_of(server, "a", table="sources") == ["running", None]
+        becomes(lambda: state_of(server, "a", table="sources"), ["running", None], "the source")
         for n in range(10, 100):
             put_file(f"{files.path}/{n}.ndjson", b"{}\n")
         assert "100,000 files that are still there" in stops(server, "a", "sources")

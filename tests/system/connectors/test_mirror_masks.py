@@ -411,7 +411,8 @@ def test_a_source_makes_no_unmasked_mirror_beside_a_masked_table() -> None:
         assert "INTO users" in refusal(server, "CREATE SOURCE shop FROM db('public.users') PREFIX shop_")
         server.sql("CREATE SOURCE shop FROM db('public.*') PREFIX shop_")
         count_becomes(server, "shop_items", 1)
-        assert server.sql("SELECT state FROM sys.source_tables WHERE target = 'public.users'") == [["skipped"]]
+        state = "SELECT state FROM sys.source_tables WHERE target = 'public.users'"
+        becomes(lambda: server.sql(state), [["skipped"]], "the masked table")
         server.sql("CREATE SOURCE own FROM db('public.users') INTO users")
         count_becomes(server, "users", 1)
         server.sql("RESUME SOURCE shop")
@@ -446,8 +447,9 @@ def test_a_source_skips_a_backup_that_is_older_than_its_masked_mirror() -> None:
         server.sql("CREATE SOURCE shop FROM db('public.*')")
         for table in "users", "items":
             count_becomes(server, table, 1)
-        (state, error), = server.sql("SELECT state, error FROM sys.source_tables WHERE target = 'public.backup'")
-        assert state == "skipped" and "masked values of users" in error
+        skipped = "SELECT error FROM sys.source_tables WHERE target = 'public.backup' AND state = 'skipped'"
+        becomes(lambda: "masked values of users" in str(server.sql(skipped)), True, "the backup is skipped")
+        (error,), = server.sql(skipped)
         server.sql(error[error.index("CREATE TABLE"):] + " MASK ('$.email' AS HASH)")
         server.sql("RESUME SOURCE shop")
         count_becomes(server, "backup", 1)

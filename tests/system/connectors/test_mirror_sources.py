@@ -70,7 +70,7 @@ def pieces(t):
         becomes(lambda: t.there("SELECT count(*) FROM pg_publication_tables WHERE tablename = '@'"), ["1"], "published")
         t.there("UPDATE @ SET n = 2 WHERE a = 900; INSERT INTO @.first VALUES (1)")
         agrees(t, "first")
-        assert t.here("SELECT state FROM sys.sources WHERE name = '@_2'") == [["copying"]]
+        becomes(lambda: t.here("SELECT state FROM sys.sources WHERE name = '@_2'"), [["copying"]], "the second")
     t.agrees("SELECT a, b, doc, n FROM @ ORDER BY a, b")
     becomes(lambda: t.here("SELECT state, copies, copied_rows FROM sys.source_tables WHERE source = '@_2'"),
             [["running", 1, 3000]], "the copy's end")
