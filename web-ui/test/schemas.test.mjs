@@ -24,7 +24,7 @@ test("subjects are listed, versions are compared, and a stream shows a field tha
 
   await node.send("clicks", [{ amount: 1 }]);
   await page.goto(`${node.url}/s/clicks/schema`);
-  await page.getByRole("region", { name: "Fields" }).getByText("$.amount").waitFor();
+  await page.getByRole("region", { name: "Fields" }).getByText("$.amount").first().waitFor();
   await node.send("clicks", [{ amount: "1.50" }]);
   await page.reload();
   await page.getByRole("region", { name: "Fields" }).getByText("was number").waitFor();
