@@ -120,7 +120,7 @@ class TermEvaluator {
         std::unique_ptr<store::Reader> owned = {};  // by a scan thread
         std::shared_ptr<DistinctValues> values = {};
         std::vector<std::optional<OwnedValue>> constants = {};           // by term, once it was needed
-        std::map<std::size_t, std::shared_ptr<LookupTable>> lists = {};  // likewise
+        std::map<std::size_t, std::shared_ptr<LookupTable>> lists = {};  // also by term
         bool has_failed = false;
     };
     bool reads_stream() const { return scan_.reads_stream(); }
