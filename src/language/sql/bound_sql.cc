@@ -7,6 +7,7 @@
 #include "binder/edits.h"
 #include "binder/restructure.h"
 #include "binder/search_calls.h"
+#include "binder/staging_columns.h"
 #include "binder/tokens.h"
 #include "binder/type_set.h"
 #include "sql/script.h"
@@ -76,9 +77,12 @@ std::string_view identity_in(const BoundSql::Table& table, std::string_view name
     return place < table.identities.size() ? std::string_view(table.identities[place]) : std::string_view();
 }
 
-// Whether the column that has this name now was in the table when it was saved, under any name.
+// Whether the column that has this name now was in the table when it was saved, under any name. A staging column
+// counts as newer, so it makes no difference whether the text was bound before a mirror's copy or during it.
 bool is_saved_column(const BoundSql::Table& saved, const BoundSql::Table& present, std::string_view name) {
-    return std::ranges::count(saved.identities, identity_in(present, name)) > 0;
+    const auto same = std::ranges::find(saved.identities, identity_in(present, name));
+    return same != saved.identities.end() &&
+           !is_staging_name(saved.columns[static_cast<std::size_t>(same - saved.identities.begin())]);
 }
 
 // Returns what the saved columns are called now. Only a newer column can take the place of one that is gone.

@@ -100,6 +100,18 @@ def test_no_definition_keeps_a_staging_column_that_is_being_filled():
         assert names_of(server.sql, "late") == ["id", "amount", "z"]
 
 
+def test_sql_that_was_bound_during_the_copy_reads_the_column_that_replaces_its_own():
+    with Server() as server:
+        server.sql("CREATE TABLE a (id INTEGER PRIMARY KEY, z INTEGER, _weir_next_2 TEXT, _weir_next_3 INTEGER)")
+        server.sql("INSERT INTO a VALUES (1, 4, 'four', 8)")
+        server.sql("CREATE VIEW starred AS SELECT * FROM a")
+        server.sql("CREATE VIEW above AS SELECT * FROM starred")
+        server.sql("CREATE VIEW named AS SELECT z FROM a")
+        server.sql("ALTER TABLE a DROP COLUMN z, RENAME COLUMN _weir_next_2 TO z, RENAME COLUMN _weir_next_3 TO y")
+        assert server.sql("SELECT * FROM starred") == server.sql("SELECT * FROM above") == [[1, "four", 8]]
+        assert server.sql("SELECT * FROM named") == [["four"]]
+
+
 def test_the_postgres_port_and_definitions_leave_out_a_staging_column():
     with PostgresServer() as server, connect(server.postgres) as session:
         server.sql("CREATE TABLE a (id INTEGER PRIMARY KEY, total INTEGER) FOLLOW MIGRATIONS ON")

@@ -54,6 +54,23 @@ TEST_CASE("bound SQL names what has changed its meaning") {
     f("SELECT 1 AS x, 2 AS y UNION ALL SELECT * FROM u", "", "z c", "x");
 }
 
+TEST_CASE("only a staging column may take the name of a dropped column that bound SQL reads") {
+    const auto drifts = [](const std::string& text, const std::string& taker) {
+        TableShape shape{"t", {{"z", "INTEGER"}, {taker, "TEXT"}}};
+        shape.identities = {"1.1", "1.2"};
+        const FindShape find = [&shape](std::string_view) { return &shape; };
+        const BoundSql bound = BoundSql{text}.bound_to(find);
+        shape.columns = {{"z", "TEXT"}};
+        shape.identities = {"1.2"};
+        return bound.drift(find, [](const std::string&, const std::string&) { return false; }).has_value();
+    };
+    for (const char* text : {"SELECT * FROM t", "SELECT z FROM t"}) {
+        CAPTURE(text);
+        CHECK(drifts(text, "other"));
+        CHECK_FALSE(drifts(text, "_weir_next_1"));
+    }
+}
+
 TEST_CASE("bound SQL follows a rename, and keeps the names of its results") {
     const auto f = [](const std::string& text, const char* to, const std::string& want) {
         const auto next = BoundSql{text}.bound_to(two_tables("a b payload", "a c")).restated({"u", {{"c", to}}});
