@@ -8,6 +8,7 @@ import pytest
 
 from support.evolving import iceberg_fields
 from support.harness import FORMAT, PATIENCE, wait_for
+from support.sinks import verify
 from support.statements import settled
 from support.targets import Folder, PostgresTarget, becomes, settings
 from support.three_nodes import Cluster
@@ -123,6 +124,6 @@ def test_evolving_each_change_leaves_flows_and_sinks_equal_to_the_events():
         becomes(lambda: cluster.leader().sql("SELECT written FROM sys.sinks WHERE name = 'pay_ice'"), [[len(events)]],
                 "the events in Iceberg")
         assert iceberg_fields(folder, "pay") == {"shop": 1, "id": 2, "g": 3, "amount": 4}
-        for name in "pay_ice", "sums_ice":
-            becomes(lambda: cluster.leader().cli("sink", "verify", name).returncode, 0, "the table of " + name)
+        for name, found in ("pay_ice", {"unchecked": 1}), ("sums_ice", {}):  # the deleted event cannot be compared
+            becomes(lambda: verify(cluster.leader(), name), found, "the table of " + name)
         assert "first_id" in iceberg_fields(folder, "sums")
