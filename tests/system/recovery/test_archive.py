@@ -409,7 +409,7 @@ def test_archive_that_is_away_holds_up_a_delete_for_a_minute():
         begin(vault, server)
         assert server.post("s", '{"id":"ann-2468","n":77,"ts":1700000000000}')[0] == 200
         with vault.unmounted():
-            server.sql("DELETE FROM s WHERE id = 'ann-2468'", timeout_ms=5_000)
+            server.sql("DELETE FROM s WHERE id = 'ann-2468' KEEP RESULTS", timeout_ms=5_000)
             assert server.sql("SELECT done FROM sys.deletions") == [[False]]
             wait_slowly(lambda: server.sql("SELECT done FROM sys.deletions") == [[True]], "the purge")
             assert files_with(server, "ann-2468") == []

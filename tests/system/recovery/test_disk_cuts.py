@@ -152,6 +152,7 @@ def test_disk_cuts_follow_a_build_that_ends_on_a_full_disk():
         server.sql("CREATE STREAM s (a TEXT) PARTITIONS 1 RETAIN 30d MIN 1d")
         send(server, 12)
         becomes(lambda: server.sql("SELECT count(*) FROM s"), [[8 * 12]], "the segments")
+        wait_for(lambda: is_allocated(point + "/d/weir.reserve"), "the reserve")  # later, it would add to the shortfall
         leave_free(point, 180)
         created = pool.submit(server.sql, f"CREATE MATERIALIZED VIEW v AS {slow}")
         wait_for(lambda: server.sql("SELECT 1 FROM sys.views"), "the view")
@@ -280,6 +281,7 @@ def test_disk_cuts_warn_a_group_by_the_time_that_the_disk_can_hold():
         assert wire.commit("g", "s", 0) == 0
         send(server, 12)
         becomes(lambda: server.sql("SELECT count(*) FROM s"), [[8 * 12]], "the segments")
+        wait_for(lambda: is_allocated(point + "/d/weir.reserve"), "the reserve")  # later, it would add to the shortfall
         condition = "SELECT object FROM sys.conditions WHERE name = 'sys.group_retention'"
         assert not becomes_true(lambda: server.sql(condition), 1)
         leave_free(point, 202)

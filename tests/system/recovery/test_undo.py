@@ -405,7 +405,7 @@ def test_undo_on_three_nodes_through_kills():
             assert cluster.same_rows(query) == before[query], query
         values = "SELECT *, _partition, _key, _headers FROM orders ORDER BY n"
         before = cluster.same_rows(values)
-        cluster.leader().sql("DELETE FROM orders WHERE n % 5 > 0")
+        cluster.leader().sql("DELETE FROM orders WHERE n % 5 > 0 KEEP RESULTS")
         undo_with_kills("orders", "--yes")
         assert cluster.same_rows(values) == before
         load.close()
@@ -432,7 +432,7 @@ def test_undo_a_table_a_view_and_a_delete_on_three_nodes_under_load():
                 ("DROP TABLE items CASCADE", "items", [], {"items": 3, "worth": 3}),
                 ("DROP MATERIALIZED VIEW hourly", "hourly", [], {"hourly": 6}),
                 ("DELETE FROM items WHERE id < 3", "items", [], {"items": 2}),
-                ("DELETE FROM orders WHERE n > 8 FORGET IDS", "orders", ["--yes"], {"orders": 3})]:
+                ("DELETE FROM orders WHERE n > 8 REBUILD", "orders", ["--yes"], {"orders": 3})]:
             leader.sql(mistake)
             with load.undisturbed(cluster.nodes):
                 lines = vault.undo(follower, name, *words)[1]
