@@ -18,6 +18,7 @@ PARAMETERS = {name: wanted for names, wanted in {
     "'1h'": ("'1h'", "'hour'")}.items() for name in names.split()}
 # The functions whose parameters take something else than their names say.
 SIGNATURES = {"encode": (TEXT, ("'hex'", "'base64'")), "json": (JSON,), "jsonb_extract_path_text": (JSON, ("'n'",)),
+              "json_extract_path_text": (JSON, ("'n'",)),
               "json_extract_string": (JSON, ("'$.n'",)), "timezone": (("'Europe/Berlin'",), TIME)}
 
 
