@@ -64,7 +64,7 @@ class MigrationPlanner {
                });
     }
 
-    Result<std::string> write_text(const ViewDefinition& flow) const {
+    Result<std::string> write_text(const ViewDefinition& flow) {
         std::string text = TRY(flow.kind == FlowKind::view ? view_text(flow) : stream_text(flow));
         TRY(sql::check_length(text, "with the new columns"));
         return text;
@@ -86,6 +86,9 @@ class MigrationPlanner {
             changed_[flow.id] = std::make_shared<const record::Stream>(std::move(plan.as_table));
         return {};
     }
+
+    // Those that write_text() has refused because their own columns would get other types.
+    const std::vector<std::string>& flows_needing_casts() const { return flows_needing_casts_; }
 
   private:
     static Error keeps_events() { return {Errc::conflict, "it keeps results of earlier events"}; }
@@ -110,7 +113,7 @@ class MigrationPlanner {
         return settle_flow(written, nullptr, find, present_.format);
     }
 
-    Result<std::string> stream_text(const ViewDefinition& flow) const {
+    Result<std::string> stream_text(const ViewDefinition& flow) {
         const sql::CreateStream old = TRY(stored_stream(flow.name, flow.statement));
         sql::CreateStream next = old;
         if (!old.query || old.query->is_from_topic || old.query->is_changes) return keeps_events();
@@ -118,8 +121,10 @@ class MigrationPlanner {
         // Without the stored definition, each column gets the type of its expression.
         const sql::CreateStream was = TRY(bound_anew(old, before_)), bound = TRY(bound_anew(next, after_));
         if (!std::ranges::equal(was.schema.columns, bound.schema.columns, {}, &record::Column::stored_type,
-                                &record::Column::stored_type))
+                                &record::Column::stored_type)) {
+            flows_needing_casts_.push_back(flow.name);
             return Error{Errc::conflict, "its own columns would need other types"};
+        }
         next.query->printed.clear();
         if (next.query->semantics < since::printed_expressions)
             return Error{Errc::conflict, "it keeps the rules of an earlier version"};
@@ -133,6 +138,7 @@ class MigrationPlanner {
     std::map<ObjectId, record::StreamPtr> changed_;  // the table, and the views whose readers must follow
     const sql::FindStream before_, after_;
     std::vector<std::string> changed_columns_;  // by their old names
+    std::vector<std::string> flows_needing_casts_;
     bool has_new_key_ = false;
 };
 
@@ -149,6 +155,7 @@ Result<std::vector<log::Restated>> migrated_flows(const Definitions& present, co
     MigrationPlanner planner(present, from, to);
     std::vector<log::Restated> flows;
     std::vector<std::string> drops, reasons;
+    bool has_joins = false;
     for (const ViewPtr& flow : present.flows_in_order()) {
         if (!TRY(planner.must_follow(*flow))) continue;
         if (flow->state.is_building() || !flow->replacement.is_null())
@@ -163,6 +170,7 @@ Result<std::vector<log::Restated>> migrated_flows(const Definitions& present, co
         if (const Status follows = text ? planner.follow(*flow, text.value()) : text.error(); !follows) {
             drops.push_back(drop_statement_of(*flow));
             reasons.push_back(concat(flow->name, " cannot follow: ", follows.error().detail));
+            has_joins |= !flow->traits().follows_rows && flow->sources.size() > 1;
             continue;
         }
         const record::StreamPtr own = present.stream(flow->name);
@@ -170,8 +178,19 @@ Result<std::vector<log::Restated>> migrated_flows(const Definitions& present, co
             {flow->id, flow->name, own == nullptr ? crc32c(0, flow->statement) : own->version, text.value()});
     }
     if (drops.empty()) return flows;
-    return make_error(Errc::conflict, "Run ", join_with(drops, "; "), ", and create what that drops again later. ",
-                      join_with(reasons, "; "));
+    // A source cuts a long error, so the advice comes before the reasons.
+    std::string text;
+    if (!planner.flows_needing_casts().empty())
+        append_all(text, "To keep the results of ", join_with(planner.flows_needing_casts(), ", "),
+                   ", use CREATE OR REPLACE ... FROM NOW: CAST the columns to their present types, and add a column "
+                   "with a CAST for the new values. ");
+    append_all(text, text.empty() ? "Run " : "Or run ", join_with(drops, "; "),
+               ", and create what that drops again later. ");
+    if (has_joins)
+        text +=
+            "A flow that joins on arrival then joins its old events with today's rows, which can change its results. "
+            "To avoid that, save them first with INSERT ... SELECT ... ALLOW STALE, and create it FROM NOW. ";
+    return make_error(Errc::conflict, text, join_with(reasons, "; "));
 }
 
 }  // namespace weir::apply

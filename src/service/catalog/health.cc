@@ -154,6 +154,8 @@ bool is_worse(const Fault& a, const Fault& b) {
     if (a.fails != b.fails) return a.fails < b.fails;
     if (a.has_no_rows != b.has_no_rows) return a.has_no_rows;
     if (a.since_ms != b.since_ms) return a.since_ms < b.since_ms;
+    // One migration can concern both a flow and a column that it reads. The flow's own fault has its cure.
+    if (a.health == Health::incomplete) return a.origin.empty() && !b.origin.empty();
     // A flow stops in the same entry as the one that it reads, and that one has the cause.
     return !a.origin.empty() && b.origin.empty();
 }

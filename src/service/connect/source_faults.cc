@@ -150,6 +150,23 @@ void add_refused_values(const Definition& source, const SourceTable& table, cons
     }
 }
 
+// Totals over such rows have never existed in the database, so they are not merely behind.
+void add_mixed_values(const Definition& source, const SourceTable& table, const record::Stream& mirror,
+                      std::vector<Fault>& faults) {
+    for (const auto& [number, ms] : table.mixed_ms) {
+        const int place = number == 0 ? -1 : mirror.schema.numbered(number);
+        if (number != 0 && place < 0) continue;
+        const std::string column = place < 0 ? "" : mirror.schema.columns[static_cast<std::size_t>(place)].name;
+        Fault& fault = faults.emplace_back(catalog::lost_column(
+            mirror.name, column, ms,
+            concat("a migration in ", source.database_name(), " has changed the ",
+                   column.empty() ? "rows" : "values in column " + column, " of the mirror ", mirror.name,
+                   ", and source ", sql::quoted_if_needed(source.said.name),
+                   " has not copied all of them yet. Wait for the copy, whose progress is in sys.source_tables")));
+        fault.is_expected = true;
+    }
+}
+
 // By id, because the name may be somebody else's by now.
 const record::Stream* filled_relation(const catalog::CatalogSnapshot& present, const std::string& name,
                                       std::uint64_t id) {
@@ -245,6 +262,7 @@ struct SourceFaults::Connector {
             add_skipped_data(*filled, faults);
             if (table == nullptr || !filled->is_table()) return;
             add_refused_values(source, *table, *filled, accepted, faults);
+            add_mixed_values(source, *table, *filled, faults);
             add_dropped_columns(source, *table, *filled, faults);
             add_taken_names(present, source, *table, *filled, faults);
         };

@@ -1,5 +1,6 @@
 """Migrations that give a name or a number to another column: the mirror and its views must get the right values."""
 import concurrent.futures
+import contextlib
 import json
 import os
 import random
@@ -309,6 +310,117 @@ def new_keys(t):
 @pytest.mark.slow
 def test_mirror_migrations_change_types_and_keys_under_views_and_sinks():
     side_by_side(new_types, no_null, new_keys)
+
+
+def has_rows(t, query, want):
+    """Without ALLOW STALE."""
+    becomes(lambda: t.server.sql(t.own(query)), want, query)
+
+
+def keeps_no_other_type(t, total_type, migration, query, want):
+    begin(t, f"CREATE TABLE a (id text PRIMARY KEY, total {total_type}); INSERT INTO a VALUES ('9', 3), ('10', 5)")
+    t.here("CREATE STREAM @_clicks (id TEXT)")
+    t.here("CREATE STREAM @_rich AS SELECT a.id, a.total FROM @_clicks c LEFT JOIN @_a a ON a.id = c.id")
+    t.there("ALTER TABLE @.a ALTER " + migration)
+    advice = t.own("DROP STREAM @_rich CASCADE")
+    table_is(t, "a", "stopped", "now needs the type INTEGER", advice)
+    t.here(advice)
+    t.here("RESUME SOURCE @")
+    has_rows(t, query, [[want]])
+
+
+def text_to_integer(t):
+    keeps_no_other_type(t, "text", "total TYPE int USING total::int * 2", "SELECT max(total) FROM @_a", 10)
+
+
+def decimal_to_integer(t):
+    keeps_no_other_type(t, "numeric(10, 2)", "total TYPE int", "SELECT sum(total / 2) FROM @_a", 3)
+
+
+def text_key_to_integer(t):
+    keeps_no_other_type(t, "int", "id TYPE int USING id::int", "SELECT max(id) FROM @_a", 10)
+
+
+def casts_keep_results(t):
+    begin(t, ORDERS.format("int"))
+    t.here("CREATE STREAM @_clicks (id INTEGER)")
+    priced = "STREAM @_priced AS SELECT {} FROM @_clicks c JOIN @_a a ON a.id = c.id"
+    t.here("CREATE " + priced.format("a.total"))
+    t.here("INSERT INTO @_clicks VALUES (1)")
+    has_rows(t, "SELECT * FROM @_priced", [[4]])
+    t.there("ALTER TABLE @.a ALTER total TYPE numeric(10, 2) USING total + 1.25")
+    table_is(t, "a", "stopped", "CREATE OR REPLACE ... FROM NOW", "old events with today's rows")
+    casts = "CAST(a.total AS INTEGER) AS total, CAST(a.total AS DECIMAL(10, 2)) AS price"
+    t.here(f"CREATE OR REPLACE {priced.format(casts)} FROM NOW")
+    t.here("RESUME SOURCE @")
+    has_rows(t, "SELECT total FROM @_a WHERE id = 1", [[5.25]])
+    t.here("INSERT INTO @_clicks VALUES (1)")
+    has_rows(t, "SELECT * FROM @_priced ORDER BY total", [[4, None], [5, 5.25]])
+
+
+def test_mirror_migrations_stop_for_a_flow_that_cannot_follow_a_type():
+    side_by_side(text_to_integer, decimal_to_integer, text_key_to_integer, casts_keep_results)
+
+
+def stop_copy_at_last_row(t, migration):
+    """The copy's first piece has 256 rows, and the mirror rejects a row of the second one."""
+    t.here("CREATE TABLE @_a (id INTEGER PRIMARY KEY, total INTEGER, n INTEGER CHECK (n < 2)) FOLLOW MIGRATIONS ON")
+    begin(t, "CREATE TABLE a (id int PRIMARY KEY, total int, n int);"
+             "INSERT INTO a SELECT generate_series(1, 300), 1, 1", "ON ERROR STOP")
+    t.here("CREATE MATERIALIZED VIEW @_sum AS SELECT sum(total) AS total FROM @_a")
+    has_sum(t, "sum", 300)
+    t.there(f"ALTER TABLE @.a ALTER {migration}, ALTER n TYPE int USING 1 + id / 300")
+    table_is(t, "a", "stopped", "rejects a row")
+    t.pause()
+    t.there("UPDATE @.a SET n = 1 WHERE id = 300")
+
+
+@contextlib.contextmanager
+def waiting_copy(t):
+    with open_transaction(t, "INSERT INTO @.a VALUES (0, 0, 0)"):
+        t.here("RESUME SOURCE @")
+        becomes(lambda: "waits until these transactions" in table_of(t, "a", "warning")[0], True, "the copy waits")
+        yield
+
+
+def new_values(t):
+    stop_copy_at_last_row(t, "total TYPE int USING total * 100")
+    with waiting_copy(t):
+        for query in "SELECT sum(total) FROM @_a", "SELECT * FROM @_sum":
+            t.is_refused("incomplete", "values in column total", statement=query)
+        has_rows(t, "SELECT count(id) FROM @_a", [[300]])
+    has_rows(t, "SELECT * FROM @_sum", [[30000]])
+
+
+def same_values(t):
+    stop_copy_at_last_row(t, "total TYPE bigint")
+    with waiting_copy(t):
+        has_rows(t, "SELECT * FROM @_sum", [[300]])
+
+
+def emptied_for_a_key(t):
+    begin(t, "CREATE TABLE a (id int PRIMARY KEY, total int, n int); INSERT INTO a VALUES (1, 4, 1), (2, 6, 1)")
+    t.pause()
+    t.there("ALTER TABLE @.a DROP CONSTRAINT a_pkey, ADD PRIMARY KEY (n, id)")
+    with waiting_copy(t):
+        t.is_refused("incomplete", "has changed the rows", statement="SELECT count(*) FROM @_a")
+    has_rows(t, "SELECT count(*), sum(total) FROM @_a", [[3, 10]])
+
+
+def test_mirror_migrations_refuse_readers_of_half_copied_values():
+    side_by_side(new_values, same_values, emptied_for_a_key)
+
+
+def own_cause(t):
+    begin_with_view(t)
+    t.here("CREATE QUERY @_saved AS SELECT total FROM @_a")
+    t.there("ALTER TABLE @.a RENAME total TO total_old; ALTER TABLE @.a ADD total int")
+    becomes(lambda: t.own("MATERIALIZED VIEW @_sum") in str(t.server.sql_answer(t.own("SELECT * FROM @_sum"))), True,
+            "the view's own cure")
+
+
+def test_mirror_migrations_tell_a_view_its_own_cure():
+    side_by_side(own_cause)
 
 
 def test_mirror_migrations_raise_no_alert_about_a_new_type():

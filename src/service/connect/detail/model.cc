@@ -410,6 +410,8 @@ std::string encode_source_table(const SourceTable& table) {
     members_of_source_table(table, PutMember{json});
     if (!table.logged_target.empty()) json["logged_target"] = table.logged_target;
     if (!table.refused_ms.empty()) json["refused_ms"] = table.refused_ms;
+    if (table.is_rewritten) json["is_rewritten"] = true;
+    if (!table.mixed_ms.empty()) json["mixed_ms"] = table.mixed_ms;
     if (table.has_unread_rows) json["has_unread_rows"] = true;
     if (table.created_s != 0) json["created_s"] = table.created_s;
     if (table.rebuilt_s != 0) json["rebuilt_s"] = table.rebuilt_s;
@@ -428,6 +430,8 @@ SourceTable decode_source_table(std::string_view text) {
     GetMember{json}("logged_target", table.logged_target);
     GetMember{json}("refused_ms", table.refused_ms);
     if (table.refused > 0 && table.refused_ms.empty()) table.refused_ms[0] = 1;  // version 0.9 only counted them
+    table.is_rewritten = json.contains("is_rewritten");
+    GetMember{json}("mixed_ms", table.mixed_ms);
     table.has_unread_rows = json.contains("has_unread_rows");
     GetMember{json}("created_s", table.created_s);
     GetMember{json}("rebuilt_s", table.rebuilt_s);

@@ -245,6 +245,10 @@ struct SourceTable {
     std::int64_t refused = 0;  // since the last whole copy began
     // The time of the last of those, by the number of the mirror's column. 0 stands for rows that were left out.
     std::map<std::uint32_t, std::int64_t> refused_ms = {};
+    // Both last until a copy ends. A migration may have given the rows other values, which only the copy can tell.
+    bool is_rewritten = false;
+    // Since when a column has values from both before and after that, by its number. 0 stands for the set of rows.
+    std::map<std::uint32_t, std::int64_t> mixed_ms = {};
     // The database's table at the last inspection.
     std::string database = {};  // as in adapters::DatabaseTable; empty: it is not known
     std::uint32_t id = 0;

@@ -40,6 +40,11 @@ struct FollowedTable {
     std::set<std::string> zero_dates = {};  // paths of the columns in which this run has read a date like 0000-00-00
 
     const char* database_name() const { return job.definition.database_name(); }
+    // Notes that the next lines mix old and new values in the mirror's column with this number (SourceTable::mixed_ms).
+    void note_mixed(std::uint32_t column) {
+        if (!state.mixed_ms.contains(column)) state.mixed_ms[column] = job.clock.wall_ms();
+        must_save = true;
+    }
     Error misshapen_row() const {
         return make_error(Errc::io, database_name(), " has sent a row that does not match its columns");
     }

@@ -29,6 +29,7 @@ struct MirrorInspection {
 struct SilentChanges {
     bool needs_copy = false;                          // the whole table must be copied again
     std::vector<std::string> filled_partitions = {};  // otherwise, only these new partitions must be copied
+    bool rewrites_values = false;                     // with needs_copy: a migration may have changed every row
 };
 
 class Database {

@@ -324,12 +324,20 @@ class MirrorPlanner {
                pair.own->is_local != pair.source.mirrored.is_local && options_.created_in >= since::local_timestamps;
     }
 
+    // Whether the column would compare or compute its new values unlike the database, as TEXT does with numbers and
+    // DECIMAL with a division of integers. A MASK decides the type of its column, and an exact key stays in any plan.
+    bool has_other_meaning(const Pair& pair) const {
+        const record::Column& own = *pair.own;
+        if (!pair.has_new_type || own.declared_type() == pair.type || masks_.covers(own.path[0].name)) return false;
+        return own.declared_type() == "TEXT" || (own.is_exact() && pair.type == "INTEGER" && !is_key(&own));
+    }
+
     Status follow_type(Pair& pair) {
         if (pair.change == Pair::Change::convert_for_mask) return {};
         const record::Column& own = *pair.own;
         const bool retypes = (pair.has_new_type && own.declared_type() != pair.type) ||
                              (changes_key_ && pair.source.is_key && own.loses_digits());
-        if (!options_.retypes && !options_.obstacle.empty() && has_other_zone(pair))
+        if (!options_.retypes && !options_.obstacle.empty() && (has_other_zone(pair) || has_other_meaning(pair)))
             return blocked_migration(
                 table_,
                 concat("column ", pair.source.name, " of ", now_.name, " now needs the type ", declared_type(pair)),

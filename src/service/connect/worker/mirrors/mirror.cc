@@ -76,7 +76,7 @@ Status Mirror::inspect(std::shared_ptr<const adapters::DatabaseTable> now, bool 
 
 Status Mirror::delete_rows_for_new_key() {
     need_copy();
-    table_.state.is_filled = false;
+    if (std::exchange(table_.state.is_filled, false)) table_.note_mixed(0);
     TRY(parts_.store.flush());
     TRY(rows_.bind_key());
     TRY(truncate());
@@ -90,6 +90,7 @@ Status Mirror::notice_silent_changes(bool has_new_columns) {
     SilentChanges changes = TRY(parts_.database.notice_silent_changes(table_, inspection));
     if (!changes.needs_copy && changes.filled_partitions.empty()) return {};
     need_copy();
+    table_.state.is_rewritten |= changes.rewrites_values && table_.state.is_filled;
     if (is_running && !changes.needs_copy) new_partitions_ = std::move(changes.filled_partitions);
     return {};
 }
@@ -277,6 +278,12 @@ Status Mirror::end_copy() {
         TRY(switch_staged_columns(table_));
         TRY(rows_.bind());
     }
+    if (!table_.state.mixed_ms.empty()) {  // queries must see the last rows before they are let in again
+        TRY(parts_.store.flush());
+        TRY(parts_.store.settle());
+    }
+    table_.state.mixed_ms.clear();
+    table_.state.is_rewritten = false;
     table_.state.is_filled = true;
     new_partitions_.clear();
     const std::int64_t now_us = table_.job.clock.monotonic_us();

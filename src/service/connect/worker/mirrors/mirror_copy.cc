@@ -29,6 +29,7 @@ std::size_t hash_of_key(std::string_view stored_key) {
 struct MirrorCopy::PieceRow {
     std::string key, stored_key, line;
     std::size_t checksum = 0;
+    std::vector<std::size_t> column_checksums = {};  // only after a migration that may have changed the values
 };
 
 MirrorCopy::MirrorCopy(FollowedTable& table, const SourceParts& parts, MirrorRows& rows, bool writes,
@@ -137,7 +138,9 @@ Status MirrorCopy::take_piece() {
         if (!fitted.faults.empty() && !writes_)
             suspect(is_left_out ? 0 : key_hash, Difference::refused, rows_.key_of(members));
         else if (had_rows_ && !is_left_out)
-            compared.push_back({rows_.key_of(members), fitted.stored_key, fitted.line, rows_.fitted_checksum()});
+            compared.push_back(
+                {rows_.key_of(members), fitted.stored_key, fitted.line, rows_.fitted_checksum(),
+                 table_.state.is_rewritten ? rows_.fitted_column_checksums() : std::vector<std::size_t>()});
         else if (!is_left_out)
             rows_.takes_new_rows() ? rows_.write(fitted.line) : rows_.skip_new_row();
     }
@@ -161,6 +164,7 @@ Status MirrorCopy::compare(std::vector<PieceRow>& piece) {
     std::unordered_map<std::string_view, PieceRow*> by_key;
     for (PieceRow& row : piece)
         if (by_key.emplace(row.stored_key, &row).second) keys.emplace_back(row.stored_key);
+    const std::size_t mixed_before = table_.state.mixed_ms.size();
     TRY(rows_.look_up(keys, [&](std::string_view stored_key, const MirrorRows::Values* values) {
         PieceRow& row = *by_key.at(stored_key);
         const bool is_equal = values != nullptr && rows_.checksum_of(*values) == row.checksum;
@@ -170,13 +174,19 @@ Status MirrorCopy::compare(std::vector<PieceRow>& piece) {
         if (skips) rows_.skip_new_row();
         if (is_equal || !writes_ || skips) {
             row.line.clear();
-        } else if (values != nullptr && rows_.has_kept_fields()) {
+            return true;
+        }
+        if (table_.state.is_rewritten)
+            values == nullptr ? table_.note_mixed(0) : rows_.note_changed_columns(*values, row.column_checksums);
+        if (values != nullptr && rows_.has_kept_fields()) {
             const Members stored = rows_.members_of(*values);
             for (std::size_t f = rows_.source_columns().size(); f < stored.size(); f++)
                 row.line.insert(row.line.size() - 1, ',' + stored[f]);
         }
         return true;
     }));
+    // A query checks the health before it reads, so the health goes first.
+    if (table_.state.mixed_ms.size() > mixed_before) TRY(parts_.store.flush());
     for (const PieceRow& row : piece)
         if (writes_ && !row.line.empty()) rows_.write(row.line);
     return {};

@@ -281,7 +281,7 @@ Status MirrorRows::report(const std::string& key, const Fitted& row) {
     return {};
 }
 
-std::size_t MirrorRows::fitted_checksum() {
+MirrorRows::Values MirrorRows::fitted_values() const {
     const record::ColumnBatch& batch = decoded_.columns;
     Values values(shape_.columns.size());
     for (const Field& field : fields_) {
@@ -292,13 +292,34 @@ std::size_t MirrorRows::fitted_checksum() {
                     : type == record::ColumnType::real ? store::Value::of(batch.real(c, 0))
                                                        : store::Value::of(batch.columns[c].number[0]);
     }
+    return values;
+}
+
+std::size_t MirrorRows::fitted_checksum() {
+    Values values = fitted_values();
     return checksum_of(shown_.of(values));
 }
 
-std::size_t MirrorRows::checksum_of(const Values& values) const {
+std::vector<std::size_t> MirrorRows::fitted_column_checksums() {
+    Values values = fitted_values();
+    const Values& shown = shown_.of(values);
+    std::vector<std::size_t> checksums;
+    for (std::size_t f = 0; f < source_columns_.size(); f++)
+        checksums.push_back(checksum_of(shown, f, f + 1));
+    return checksums;
+}
+
+void MirrorRows::note_changed_columns(const Values& stored, const std::vector<std::size_t>& checksums) {
+    for (std::size_t f = 0; f < checksums.size(); f++)
+        if (std::ranges::count(table_.staged, source_columns_[f], &StagedColumn::column) == 0 &&
+            checksum_of(stored, f, f + 1) != checksums[f])
+            table_.note_mixed(mirror_->schema.columns[fields_[f].column].number);
+}
+
+std::size_t MirrorRows::checksum_of(const Values& values, std::size_t first_field, std::size_t end_field) const {
     std::string bytes;
     WireWriter out(bytes);
-    for (std::size_t f = 0; f < source_columns_.size(); f++) {
+    for (std::size_t f = first_field; f < end_field; f++) {
         const store::Value& value = values[fields_[f].column];
         out.u8(value.type == store::ValueType::null ? 0 : value.is_number() ? 1 : 2);
         if (!value.is_number())

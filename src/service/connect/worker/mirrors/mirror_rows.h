@@ -72,7 +72,11 @@ class MirrorRows {
 
     // The row that fit() has just taken and a stored row have equal checksums if they agree in the database's columns.
     std::size_t fitted_checksum();
-    std::size_t checksum_of(const Values& values) const;
+    std::size_t checksum_of(const Values& values) const { return checksum_of(values, 0, source_columns_.size()); }
+    // The same for each of the source_columns().
+    std::vector<std::size_t> fitted_column_checksums();
+    // Calls FollowedTable::note_mixed() for each column in which a stored row differs from those, unless it is staged.
+    void note_changed_columns(const Values& stored, const std::vector<std::size_t>& checksums);
 
     Status look_up(const std::vector<std::string_view>& stored_keys, const OnRow& on_row) const;
     // Reads the stored rows behind `after`, or the first ones, and moves `after` on. False: there are no more.
@@ -90,6 +94,8 @@ class MirrorRows {
     };
 
     Status open_mirror();
+    Values fitted_values() const;
+    std::size_t checksum_of(const Values& values, std::size_t first_field, std::size_t end_field) const;
     void add_field(const record::Column& column, const adapters::MirrorForm& form);
     Result<const record::Rejection*> decode(const std::string& line);
     bool replace_value(Members& members, const record::Rejection& rejection);

@@ -134,6 +134,7 @@ Result<SilentChanges> PostgresDatabase::notice_silent_changes(FollowedTable& tab
     const bool has_replaced_columns = inspection.has_new_columns && has_lost_columns;
     SilentChanges changes{is_rewritten || has_renamed_labels || may_confuse_columns || has_replaced_columns ||
                           !partitions};
+    changes.rewrites_values = !labels || (altered != state.altered && (now.file != state.file || !partitions));
     if (!changes.needs_copy && inspection.has_old_partitions)
         for (const std::string& partition : std::span(now.partitions).first(*partitions))
             if (!TRY(reader_.was_attached_empty(now, partition))) changes.filled_partitions.push_back(partition);
