@@ -4,6 +4,7 @@
 // errors. A batch has its notices about rounding and duplicates once, at its end.
 #include "postgres/session.h"
 #include "query/row_source.h"
+#include "statement/held_rows.h"
 
 #include <algorithm>
 #include <utility>
@@ -25,6 +26,11 @@ std::optional<Message> take_message(std::string_view& bytes) {
     auto message = parse_message(bytes.substr(0, size.value()));
     bytes.remove_prefix(size.value());
     return message ? std::optional(std::move(message).value()) : std::nullopt;
+}
+
+// Whether an INSERT into a stream must tell exactly which events are new. A plain one saves that cost.
+bool asks_what_is_new(const Command& command) {
+    return command.change.has_conflict_clause || command.change.returns_rows;
 }
 
 }  // namespace
@@ -115,6 +121,14 @@ std::optional<std::int64_t> Session::run_planned(RowBatch& batch, statement::Row
     if (!parameters || (binary.size() > 1 && binary.size() != columns.size())) return std::nullopt;
     std::optional<statement::RowResult> result = batch.run(plan, parameters.value(), tools);
     if (!result || (execution.rows_max > 0 && std::ssize(result->returned) >= execution.rows_max)) return std::nullopt;
+    if (!savepoints_.empty() && plan.kind() == RowKind::append && !plan.relation().schema.dedup_key.empty() &&
+        asks_what_is_new(command)) {  // as in run_own()
+        const record::StreamPtr stream = commons_.context.catalog.snapshot()->stream(plan.relation().name);
+        if (stream == nullptr || stream->id != plan.relation().id) return std::nullopt;
+        Result<std::string> seen = statement::seen_ids(tools.decode, stream, result->lines);
+        if (!seen) return std::nullopt;
+        result->seen = std::move(seen).value();
+    }
     const std::size_t before = output.size();
     if (execution.is_parsed) put_message(output, '1');
     put_message(output, '2');
@@ -165,7 +179,10 @@ Checked<> Session::run_batch(std::string_view bytes, bool may_wait_for_input, st
     const bool is_flow = plan.relation().view || plan.relation().is_derived;
     if (kind == BatchKind::reads && (level != Isolation::read_committed || (is_flow && held_.count() > 0)))
         return decline(1);
+    const bool ignores_held =
+        plan.kind() == RowKind::append && !plan.relation().is_table() && !asks_what_is_new(first->command);
     const auto belongs = [&](const Prepared& prepared) {
+        if (ignores_held && asks_what_is_new(prepared.command)) return false;
         const KeptPlan& kept = prepared.kept;
         if (level == Isolation::serializable && !prepared.command.is_insert()) return false;
         return kept.catalog.lock() == catalog && kept.settings == settings &&
@@ -174,7 +191,7 @@ Checked<> Session::run_batch(std::string_view bytes, bool may_wait_for_input, st
     };
     const std::size_t output_before = output.size();
     const bool has_held = held_.count() > 0;
-    RowBatch batch(context, caller_, held_.find(plan.relation().name), plan);
+    RowBatch batch(context, caller_, ignores_held ? nullptr : held_.find(plan.relation().name), plan);
     std::vector<std::pair<const Command*, std::int64_t>> counts;
     std::size_t used = 0;
     bool has_edit = false;                   // that only an attempt can hold

@@ -52,7 +52,7 @@ Checked<> run_parts(Engine& engine, const Job& job, const Command& command, OwnS
                     const std::vector<std::string>& parts, Answer& answer) {
     HeldRows& all = *own.held;
     HeldRows earlier = own.earlier != nullptr ? *own.earlier : HeldRows();
-    const bool reads_earlier = own.holds_edits;
+    const bool reads_earlier = own.holds_edits || command.change.has_conflict_clause || command.change.returns_rows;
     if (reads_earlier) {
         append_rows(earlier, all);
         own.earlier = &earlier;
@@ -212,17 +212,21 @@ Checked<> Session::run_own(Portal& portal, std::string& tag) {
         change.has_values || change.returns_rows || tag == "UPDATE" || (holds_all && command.changes_rows());
     if (!may_hold && job.is_strict && tag == "DELETE" && !command.is_truncate() && !change.must_erase)
         may_hold = TRY(engine.is_declared_table(job, change.table));
+    const bool may_conflict = may_hold && command.is_insert() && !change.replaces;
+    const bool is_append = may_conflict && !TRY(engine.may_be_table(job, change.table));
     // Such an INSERT reads the table's keys, as an edit reads its rows. A batch holds it, as it holds any INSERT.
-    const bool needs_new_keys = may_hold && command.is_insert() && !change.has_conflict_clause && !change.replaces &&
-                                TRY(engine.may_be_table(job, change.table));
-    const bool may_edit = may_hold && (!command.is_insert() || change.has_conflict_clause || needs_new_keys);
+    const bool needs_new_keys = may_conflict && !is_append && !change.has_conflict_clause;
+    const bool may_edit = may_hold && (!command.is_insert() || (may_conflict && !is_append));
+    const bool finds_held_ids = is_append && (change.has_conflict_clause || change.returns_rows);
+    // COMMIT checks that the events are still new. A batch without BEGIN must not fail for a conflict.
+    const bool needs_new_ids = finds_held_ids && is_in_block;
     HeldRows rows;
     OwnStatement own{.text = command.kind == Command::Kind::own_change ? portal.translation.sql : command.text,
                      .is_translated = command.is_translated || command.definition,
                      .time_zone = zone == "UTC" ? "" : zone,
                      .held = may_hold ? &rows : nullptr,
-                     .holds_edits = may_edit && (holds_edits || (needs_new_keys && !ends_batch_)),
-                     .earlier = may_edit ? held_.find(change.table) : nullptr,
+                     .holds_edits = needs_new_ids || (may_edit && (holds_edits || (needs_new_keys && !ends_batch_))),
+                     .earlier = may_edit || finds_held_ids ? held_.find(change.table) : nullptr,
                      .reads_held = TRY(rows_of(portal.held))};
     const auto catalog = commons_.planning.catalog();
     Checked<Answer> ran = engine.run_own(job, command, own);
@@ -256,7 +260,8 @@ Checked<> Session::run_own(Portal& portal, std::string& tag) {
                "not UPDATE");
     notify("NOTICE", "00000", answer.warnings);
     if (has_changed) note_done(command.is_insert() ? "INSERT" : tag, answer.changed);
-    if (const std::size_t width = std::max<std::size_t>(portal.translation.columns.size(), 1); change.returns_rows)
+    const std::size_t width = std::max<std::size_t>(portal.translation.columns.size(), 1);
+    if (change.returns_rows)
         portal.rows = TRY(spooled(commons_.space, memory_, width, std::exchange(rows.returned, {})));
     if (command.is_for_update()) {
         // SELECT FOR UPDATE changes nothing. Only the fingerprints of its rows are held, for the check at COMMIT.
@@ -264,6 +269,8 @@ Checked<> Session::run_own(Portal& portal, std::string& tag) {
         return {};
     }
     if (rows.count > 0) answer.changed = TRY(hold(engine, job, std::move(rows))).value_or(answer.changed);
+    if (is_append && change.returns_rows && answer.changed == 0)  // another client may just have stored the same ids
+        portal.rows = TRY(spooled(commons_.space, memory_, width, {}));
     if (command.changes_rows()) tag = command.is_truncate() ? "TRUNCATE TABLE" : concat(tag, ' ', answer.changed);
     if (command.kind != Command::Kind::own_read) return {};
     if (portal.columns && !have_same_types(*portal.columns, answer.columns)) return changed_columns();
@@ -328,14 +335,24 @@ Checked<std::int64_t> Session::store_streams(Engine& engine, const Job& job) {
                 reads_.check_commit(engine.context(), job.caller, isolation() == Isolation::serializable, streams);
             !kept)
             return problem_of(kept.error());
-    // Rows that can meet a conflict go first, so that it finds nothing stored.
-    std::stable_partition(streams.begin(), streams.end(), [](const HeldRows& rows) { return !rows.seen.empty(); });
+    // Rows that can meet a conflict go first, so that it finds nothing stored. Those of another shard lead, because
+    // they are not checked below. Tables precede streams, because clients compete more for a row than for an id.
+    const auto present = engine.context().catalog.snapshot();
+    const auto is_stream = [&present](const HeldRows& rows) {
+        const record::StreamPtr stream = present->stream(rows.stream);
+        return stream != nullptr && !stream->is_table();
+    };
+    std::ranges::stable_sort(streams, {}, [&](const HeldRows& rows) {
+        if (rows.seen.empty()) return 3;
+        return present->stream(rows.stream) == nullptr ? 0 : is_stream(rows) ? 2 : 1;
+    });
     for (std::size_t i = 1; i < streams.size(); ++i)
         if (const Status same = statement::check_no_conflict(engine.context(), job.caller, streams[i]); !same)
             return problem_of(same.error());
     std::int64_t stored = 0;
     for (HeldRows& rows : streams) {
-        const std::string what = concat(rows.seen.empty() ? "INSERT INTO " : "changes to ", rows.stream);
+        const std::string what =
+            concat(rows.seen.empty() || is_stream(rows) ? "INSERT INTO " : "changes to ", rows.stream);
         Checked<Answer> result = engine.store_held(job, std::move(rows));
         // A client repeats the transaction after 40001, and would repeat what is stored.
         const bool has_stored = stored > 0 || (savepoints_.empty() && !attempt_ && !done_.empty());

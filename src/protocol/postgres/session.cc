@@ -340,7 +340,12 @@ Checked<> Session::send_rows(Sending& sending) {
 
 void Session::fail(Problem problem) {
     commons_.errors.add();
-    problem.message += copy_progress() + done_text();
+    const std::string done = done_text();
+    // A statement does not know what its batch or transaction has stored before it.
+    constexpr std::string_view denial = "nothing was ";
+    if (const std::size_t at = problem.message.find(denial); at != std::string::npos && !done.empty())
+        problem.message.replace(at, denial.size(), "nothing more was ");
+    problem.message += copy_progress() + done;
     if (copying_) {
         copying_->target->fail({problem.state == "57014" ? Errc::cancelled : Errc::invalid_argument, problem.message});
         end_copy();
@@ -461,7 +466,13 @@ Checked<Job> Session::begin_write(std::string_view target, bool keeps_worker) {
         names.insert(lower_ascii(rows.stream));
     statement::Write write{.target = {}, .keeps_worker = keeps_worker};
     // Nothing else makes the check of a COMMIT's reads and the storing of its rows one step.
-    write.is_serial = target.empty() && isolation() == Isolation::serializable;
+    const auto has_seen_ids = [this](const statement::HeldRows& rows) {
+        if (rows.seen.empty()) return false;
+        const record::StreamPtr stream = commons_.context.catalog.snapshot()->stream(rows.stream);
+        return stream != nullptr && !stream->is_table();
+    };
+    write.is_serial = target.empty() && (isolation() == Isolation::serializable ||
+                                         (names.size() > 1 && std::ranges::any_of(held_.all(), has_seen_ids)));
     for (const std::string& name : names)
         append_all(write.target, name, ' ');
     if (engine_ != nullptr && (engine_->kind() != Engine::Kind::write || write != write_)) engine_ = nullptr;

@@ -14,6 +14,7 @@
 #include "base/reason.h"
 #include "statement/detail/run.h"
 #include "statement/other_shards.h"
+#include "statement/writing/held_keys.h"
 #include "statement/writing/table_rows.h"
 
 #include <cstdint>
@@ -107,6 +108,9 @@ Status check_held(const Context& context, const HeldRows& rows) {
 
 Status check_no_conflict(const Context& context, const auth::Caller& caller, const HeldRows& rows) {
     if (rows.seen.empty() || rows.id.shard != context.catalog.home().id()) return {};
+    if (const record::StreamPtr stream = context.catalog.snapshot()->stream(rows.stream);
+        stream != nullptr && stream->id == rows.id && !stream->is_table())
+        return check_seen_ids(context, stream, rows);
     const Request request{
         .text = {}, .arrived_us = context.clock.monotonic_us(), .committed = context.catalog.home().committed()};
     EachRow none;

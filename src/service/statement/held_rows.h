@@ -17,6 +17,10 @@ Result<query::QuerySummary> store_held(const Context& context, const auth::Calle
 // empty.
 void note_mark(HeldRows& rows, const std::string& mark);
 
+// Returns HeldRows::seen for events that a transaction has been told are new (writing/held_keys.h). It is empty for
+// a stream without a DEDUP KEY.
+Result<std::string> seen_ids(const DecodeLines& decode, const record::StreamPtr& stream, const std::string& lines);
+
 // Fails as store_held() would if this node knows that the stream has been dropped or renamed.
 Status check_held(const Context& context, const HeldRows& rows);
 

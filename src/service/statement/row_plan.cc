@@ -552,7 +552,9 @@ void RowBatch::end_reading() {
 
 bool RowBatch::check() const {
     if (changing_.empty() || !needs_check(*changing_.front())) return true;
-    const replica::IngestOutcome outcome = context_.insert(relation_, rows_.lines, {}, true);
+    Result<std::string> fresh = without_held_ids(context_, relation_, earlier_, rows_.lines);
+    if (!fresh || fresh.value().size() < rows_.lines.size()) return false;
+    const replica::IngestOutcome outcome = context_.insert(relation_, std::move(fresh).value(), {}, true);
     return outcome.status && outcome.accepted == rows_.count;
 }
 
@@ -565,7 +567,8 @@ Result<std::optional<Warnings>> RowBatch::store() {
         rows_.seen.empty() && rows_.erasure.empty()
             ? context_.insert(relation_, std::move(rows_.lines), {}, false)
             : context_.replace_rows(relation_, std::move(rows_.lines), std::move(read));
-    if (outcome.is_outdated) return std::optional<Warnings>();
+    const bool are_all_dropped = outcome.status && outcome.duplicates == rows_.count;  // in spite of check()
+    if (outcome.is_outdated || are_all_dropped) return std::optional<Warnings>();
     const bool is_unknown = !outcome.status && outcome.status.error().code == Errc::timed_out;
     auth::Activity& activity = context_.auth.activity();
     for (std::size_t i = 0; (outcome.status || is_unknown) && i < changing_.size(); ++i)

@@ -349,6 +349,12 @@ def test_postgres_changes_work_on_a_follower_and_in_another_shard() -> None:
                 session.execute(f"BEGIN; INSERT INTO {held} VALUES (1, '1'{', NULL' * (held == 'there')})")
                 assert state(session, f"TABLE {read}") == want, (held, read)
                 session.execute("ROLLBACK")
+            session.execute("CREATE STREAM once (id INTEGER, DEDUP KEY (id) WITHIN 1h) SHARD 1")
+            session.execute("BEGIN; INSERT INTO here_t VALUES (1, 1)")
+            insert = "INSERT INTO once VALUES (1) ON CONFLICT DO NOTHING"
+            assert [session.execute(insert).rowcount for _ in range(2)] == [1, 0]
+            follower.sql(insert)
+            assert state(session, "COMMIT") == "40001" and follower.sql("SELECT k FROM here_t") == []
             for read, want in ("there_t", "0A000"), ("here_t", None):
                 session.execute(f"BEGIN ISOLATION LEVEL SERIALIZABLE; TABLE {read}; INSERT INTO here_t VALUES (1, 1)")
                 assert state(session, "COMMIT") == want, read

@@ -159,6 +159,75 @@ def test_postgres_transactions_store_no_table_if_a_later_one_has_a_conflict() ->
             assert rows(session, "SELECT n FROM a") == [(n,)]
 
 
+USAGE = "CREATE STREAM usage (org integer, id text, DEDUP KEY (org, id) WITHIN 30d)"
+
+
+@pytest.mark.parametrize("is_prepared", [False, True])
+@pytest.mark.parametrize("clause", ["RETURNING id", "ON CONFLICT DO NOTHING", "ON CONFLICT DO NOTHING RETURNING id"])
+def test_postgres_transactions_count_an_event_once(clause: str, is_prepared: bool) -> None:
+    def insert(*ids: str) -> list[str | None]:
+        values = ", ".join(["(1, %s)"] * len(ids))
+        cursor = session.execute(f"INSERT INTO usage VALUES {values} {clause}", ids, prepare=is_prepared)
+        return [row[0] for row in cursor] if cursor.description else [None] * cursor.rowcount
+
+    def check(ids: tuple[str, ...], *want: str) -> None:
+        assert insert(*ids) == (list(want) if "RETURNING" in clause else [None] * len(want)), ids
+
+    with PostgresServer() as server, connect(server.postgres) as session:
+        session.execute(USAGE)
+        check(("old",), "old")
+        session.execute("BEGIN")
+        for id in "abcd":
+            check((id,), id)
+            check((id,))
+        check(("a", "old", "e", "e", "f"), "e", "f")
+        session.execute("SAVEPOINT p")
+        check(("g",), "g")
+        check(("g",))
+        session.execute("ROLLBACK TO p")
+        check(("g",), "g")
+        check(("a",))
+        session.execute("COMMIT")
+        assert rows(session, "SELECT count(*), count(DISTINCT id) FROM usage") == [(8, 8)]
+        cursor = session.cursor()
+        cursor.executemany(f"INSERT INTO usage VALUES (2, %s) {clause}", [[str(i % 20)] for i in range(50)])
+        assert cursor.rowcount == 20
+
+
+@pytest.mark.parametrize("is_prepared", [False, True])
+def test_postgres_transactions_fail_if_another_client_stores_their_new_event(is_prepared: bool) -> None:
+    with PostgresServer() as server, connect(server.postgres) as session, connect(server.postgres) as other:
+        session.execute(f"{USAGE}; {TABLES[0]}; INSERT INTO a VALUES (1, 0)")
+        for org, (clause, taken, charges, want) in enumerate((
+                ("ON CONFLICT DO NOTHING", "d", True, "40001"), ("ON CONFLICT DO NOTHING", "d", False, "40001"),
+                ("RETURNING id", "d", True, "40001"), ("ON CONFLICT DO NOTHING", "x", True, None),
+                ("", "d", True, None))):
+            other.execute(f"UPDATE a SET n = 0; INSERT INTO usage VALUES ({org}, 'a')")
+            session.execute("BEGIN")
+            for id in "abcd":
+                insert = f"INSERT INTO usage VALUES (%s, %s) {clause}"
+                assert session.execute(insert, [org, id], prepare=is_prepared).rowcount == (id != "a")
+            if charges:
+                session.execute("UPDATE a SET n = n + 1")
+            other.execute(f"INSERT INTO usage VALUES ({org}, '{taken}')")
+            assert state(session, "COMMIT") == want, org
+            stored = {id for id, in rows(session, f"SELECT id FROM usage WHERE org = {org}")}
+            assert stored == {taken, *("a" if want else "abcd")}, org
+            assert rows(session, "SELECT n FROM a") == [(0 if want else 1,)], org
+
+
+def test_postgres_transactions_that_commit_together_charge_an_event_once() -> None:
+    with PostgresServer() as server, connect(server.postgres) as one, connect(server.postgres) as two, \
+            ThreadPoolExecutor(2) as pool:
+        one.execute(f"{USAGE}; {TABLES[0]}")
+        for id in range(10):
+            for place, session in enumerate((one, two)):
+                session.execute(f"BEGIN; INSERT INTO usage VALUES (1, '{id}') ON CONFLICT DO NOTHING;"
+                                f"INSERT INTO a VALUES ({2 * id + place}, 9)")
+            assert set(pool.map(state, (one, two), ["COMMIT"] * 2)) == {None, "40001"}
+        assert rows(one, "SELECT count(*) FROM a") == [(10,)]
+
+
 def test_postgres_transactions_that_are_serializable_have_no_write_skew() -> None:
     with PostgresServer() as server, connect(server.postgres) as one, connect(server.postgres) as two, \
             ThreadPoolExecutor(2) as pool:

@@ -1,6 +1,11 @@
 // Finds a transaction's held rows of a table by their keys. So a statement that names a key decodes only that row, and
 // a transaction's cost grows with the number of its statements, and not with its square.
 //
+// In a stream with a DEDUP KEY, the key is the event's id. There, HeldRows::seen has the ids of the events that ON
+// CONFLICT or RETURNING has reported as new, so that COMMIT fails if another client stores one of them first.
+//
+//   seen   for each such event: fingerprint of its id u64, u64
+//
 // Errors: those of decode_rows(), and the rejection of a held row that no longer fits the table.
 #pragma once
 
@@ -32,5 +37,18 @@ std::optional<query::OwnedValue> key_constant(const record::Column& column, cons
 // each key column with a constant of the column's own type. Parameters are written as ?1.
 std::optional<std::string> fixed_key(const record::Stream& table, const std::string& condition,
                                      std::span<const query::OwnedValue> parameters);
+
+// These take valid events of a stream with a DEDUP KEY, one in each line.
+// Returns those whose ids the transaction does not hold yet. `earlier` may be null. It also updates the index.
+Result<std::string> without_held_ids(const Context& context, const record::StreamPtr& stream, const HeldRows* earlier,
+                                     const std::string& lines);
+// Returns those that the stream would store now. It costs a dry run for every limits::answer_list_max events.
+Result<std::string> without_duplicates(const Context& context, const record::StreamPtr& stream,
+                                       const std::string& lines);
+
+std::int64_t seen_id_count(const HeldRows& held);
+// Errors: id_was_taken(), if the stream has one of the ids of HeldRows::seen by now; those of a dry run.
+Status check_seen_ids(const Context& context, const record::StreamPtr& stream, const HeldRows& held);
+Error id_was_taken(const record::Stream& stream);  // conflict with Reason::row_changed
 
 }  // namespace weir::statement

@@ -26,6 +26,7 @@
 #include "statement/customers.h"
 #include "statement/defining/replacing.h"
 #include "statement/detail/run.h"
+#include "statement/held_rows.h"
 #include "statement/known_streams.h"
 #include "statement/other_shards.h"
 #include "statement/packed_values.h"
@@ -34,6 +35,7 @@
 #include "statement/writing/arrival_order.h"
 #include "statement/writing/copied_values.h"
 #include "statement/writing/customer_copies.h"
+#include "statement/writing/held_keys.h"
 #include "statement/writing/new_keys.h"
 #include "statement/writing/returning.h"
 #include "statement/writing/row_events.h"
@@ -281,6 +283,7 @@ class Inserter {
 
     // The rate limit was checked when the rows were held.
     Outcome store_held(HeldRows rows) {
+        if (!stream_->is_table() && !rows.seen.empty()) return outcome_of(listed_.end(send_if_new(rows)));
         const std::size_t bytes = rows.lines.size();
         if (rows.seen.empty()) {  // no other change is in their way
             rows.read_at = LogIndex(INT64_MAX);
@@ -514,7 +517,7 @@ class Inserter {
         if (held == nullptr) return store(std::move(lines));
         TRY(check_none_is_rejected(run_.context, stream_, lines));
         if (action_ != sql::ConflictAction::refuse) return hold(std::move(lines));
-        std::string returned = TRY(returned_values(run_, stream_, lines, false));
+        std::string returned = TRY(returned_values(run_, stream_, lines));
         if (run_.request.holds_edits) {
             TRY(check_rate_limit(run_));
             *held = TRY(hold_new_rows(run_, stream_, std::move(lines), replacing_advice));
@@ -584,10 +587,20 @@ class Inserter {
 
     // A dry run tells now whether the statement fails, while its transaction can still be dropped.
     Status hold(std::string lines) {
-        TRY(store(lines, {}, true));
+        std::string fresh = TRY(without_held_ids(run_.context, stream_, run_.request.earlier, lines));
+        if (!fresh.empty()) TRY(store(fresh, {}, true));
         if (rejected_ > 0) return {};  // the stream has just been altered
-        std::string returned = TRY(returned_values(run_, stream_, lines, duplicates_ > 0));
-        *run_.request.held = {stream_->name, stream_->id, std::move(lines), done(), std::move(returned)};
+        const bool needs_new_ids =
+            run_.request.holds_edits && (action_ == sql::ConflictAction::drop_duplicate || run_.returning != nullptr);
+        if (duplicates_ > 0 && (run_.returning != nullptr || needs_new_ids)) {
+            fresh = summary_.rows == 0 ? std::string() : TRY(without_duplicates(run_.context, stream_, fresh));
+            summary_.rows = std::ranges::count(fresh, '\n');
+        }
+        HeldRows rows{stream_->name, stream_->id, {}, std::ranges::count(lines, '\n')};
+        rows.lines = std::move(lines);
+        rows.returned = TRY(returned_values(run_, stream_, fresh));
+        if (needs_new_ids) rows.seen = TRY(seen_ids(run_.context.decode, stream_, fresh));
+        *run_.request.held = std::move(rows);
         return {};
     }
 
@@ -725,6 +738,18 @@ class Inserter {
             false);
     }
 
+    // The leader drops a duplicate and stores the rest, so an id can still be taken between the check and the request.
+    Status send_if_new(const HeldRows& rows) {
+        TRY(check_seen_ids(run_.context, stream_, rows));
+        const replica::IngestOutcome outcome = run_.context.insert(stream_, rows.lines, {}, false);
+        const bool is_taken = outcome.status && outcome.accepted < seen_id_count(rows);
+        if (is_taken && outcome.accepted == 0) return id_was_taken(*stream_);
+        TRY(add_outcome(outcome, rows.lines.size(), false));
+        if (!is_taken) return {};
+        return make_error(Errc::conflict, "another client has just stored events in ", stream_->name,
+                          " that this transaction has counted as new");
+    }
+
     // A copy's batch is spread over partitions, so `index` does not say which of its rows it is.
     Error unfit_row(Error error, std::uint32_t index, const std::string& why) const {
         error.detail = concat(
@@ -816,7 +841,7 @@ Outcome store_rows(const Run& run, HeldRows rows) {
     sql::Insert insert;
     insert.name = rows.stream;
     insert.query = "VALUES";
-    if (!rows.seen.empty()) insert.query.clear();
+    if (!rows.seen.empty() && stream->is_table()) insert.query.clear();
     Outcome outcome = Inserter(run, insert, std::move(stream)).store_held(std::move(rows));
     account(run, insert, outcome, run.request.arrived_us);
     return outcome;

@@ -12,29 +12,10 @@
 
 #include <algorithm>
 #include <deque>
-#include <set>
 #include <utility>
 
 namespace weir::statement {
 namespace {
-
-// Returns the places of the events that the stream has already. An outcome lists only a few, so they are tried in
-// parts.
-Result<std::set<std::size_t>> stored_already(const Context& context, const record::StreamPtr& stream,
-                                             std::string_view lines) {
-    std::set<std::size_t> places;
-    for (std::size_t first = 0; !lines.empty(); first += limits::answer_list_max) {
-        std::size_t size = 0;
-        for (std::size_t i = 0; i < limits::answer_list_max && size < lines.size(); ++i)
-            size = lines.find('\n', size) + 1;
-        const replica::IngestOutcome outcome = context.insert(stream, std::string(lines.substr(0, size)), {}, true);
-        TRY(Status(outcome.status));
-        for (const replica::DuplicateOf& duplicate : outcome.duplicate_of)
-            places.insert(first + duplicate.index);
-        lines.remove_prefix(size);
-    }
-    return places;
-}
 
 // A column with this name marks where the columns of a * end, because only the query knows how many there are.
 constexpr std::string_view end_of_star = "end of star";
@@ -245,11 +226,12 @@ Outcome with_result(const Run& run, const sql::RowChange& change, const char* co
     if (returning.results().empty()) TRY(returning.compute(run, {}));  // an INSERT without rows
     const Returning::Columns& columns = returning.results();
     query::QuerySummary& summary = outcome.summary.value();
-    const std::string values = std::move(held.returned);
+    std::string values = std::move(held.returned);
     if (held.count > 0) {  // store_rows() writes its own audit row
         query::QuerySummary stored = TRY(store_rows(run, std::move(held)).summary);
         add_all(stored.warnings, summary.warnings);
         summary = std::move(stored);
+        if (summary.rows == 0) values.clear();  // another client has just stored the same ids
     }
     std::vector<store::Value> row(columns.size());
     bool is_wanted = run.sink.columns(columns);
@@ -259,18 +241,14 @@ Outcome with_result(const Run& run, const sql::RowChange& change, const char* co
     return outcome;
 }
 
-Result<std::string> returned_values(const Run& run, const record::StreamPtr& stream, const std::string& lines,
-                                    bool has_duplicates) {
+Result<std::string> returned_values(const Run& run, const record::StreamPtr& stream, const std::string& lines) {
     std::string values;
     const std::vector<std::size_t> places = TRY(returned_places(run, *stream));
-    if (places.empty()) return values;
+    if (places.empty() || lines.empty()) return values;
     const std::optional<replica::IngestRequest> decoded = TRY(run.context.decode(stream, lines));
     if (!decoded) return values;
-    std::set<std::size_t> known;
-    if (has_duplicates) known = TRY(stored_already(run.context, stream, lines));
     const record::DecodedEvents& events = *decoded->events;
     for (std::size_t row = 0; row < events.index.size(); ++row) {
-        if (decoded->dry_run->first_row[row] != row || known.contains(events.index[row])) continue;
         for (const std::size_t place : places)
             pack_value(values, query::borrow(result_value(stream->schema, events.columns, place, row)));
         if (values.size() > HeldRows::bytes_max) return too_much_returned();

@@ -55,8 +55,7 @@ Outcome with_result(const Run& run, const sql::RowChange& change, const char* co
 // Returns the places of Returning::target_inputs() among the stream's columns. None: there is no RETURNING.
 Result<std::vector<std::size_t>> returned_places(const Run& run, const record::Stream& stream);
 Error too_much_returned();
-// Returns HeldRows::returned for these events.
-Result<std::string> returned_values(const Run& run, const record::StreamPtr& stream, const std::string& lines,
-                                    bool has_duplicates);
+// Returns HeldRows::returned for these events, of which none is a duplicate.
+Result<std::string> returned_values(const Run& run, const record::StreamPtr& stream, const std::string& lines);
 
 }  // namespace weir::statement
