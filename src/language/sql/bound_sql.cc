@@ -382,7 +382,7 @@ void BoundSql::note_replaced_columns(const BoundSql& before) {
         const Result<Reads> reads = query_reads(query, finder_in(*this));
         for (const ColumnRead& read : reads ? reads.value().columns : std::vector<ColumnRead>()) {
             const Table* old = find_named(before.tables, read.table, &Table::name);
-            if (old == nullptr) continue;
+            if (old == nullptr || is_staging_name(read.column)) continue;
             Table& table = tables[static_cast<std::size_t>(old - before.tables.data())];
             const std::string_view was = identity_in(*old, read.column), is = identity_in(table, read.column);
             if (!was.empty() && !is.empty() && was != is && table.replaced.empty()) table.replaced = read.column;
