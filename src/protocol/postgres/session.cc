@@ -340,12 +340,7 @@ Checked<> Session::send_rows(Sending& sending) {
 
 void Session::fail(Problem problem) {
     commons_.errors.add();
-    const std::string done = done_text();
-    // A statement does not know what its batch or transaction has stored before it.
-    constexpr std::string_view denial = "nothing was ";
-    if (const std::size_t at = problem.message.find(denial); at != std::string::npos && !done.empty())
-        problem.message.replace(at, denial.size(), "nothing more was ");
-    problem.message += copy_progress() + done;
+    problem.message += copy_progress() + done_text();
     if (copying_) {
         copying_->target->fail({problem.state == "57014" ? Errc::cancelled : Errc::invalid_argument, problem.message});
         end_copy();

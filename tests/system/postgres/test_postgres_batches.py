@@ -106,6 +106,5 @@ def test_postgres_batches_store_early_for_what_cannot_wait(server: PostgresServe
     assert outcome(session, script, True)[1] == ("SELECT 1", [(10,)])
     said = failure(session, "UPDATE a SET n = 6; CREATE STREAM s (n INTEGER); UPDATE a SET n = 7; UPDATE b SET n = -1")
     assert said.endswith("stays: changes to a (2 rows), CREATE STREAM"), said
-    assert "so nothing more was changed" in said, said
     session.execute("DELETE FROM a WHERE id = 1 KEEP HISTORY; DELETE FROM a WHERE id = 2 RETURNING n; SELECT 1")
     assert rows(session, "TABLE a") == []
