@@ -165,6 +165,8 @@ TEST_CASE("migration plan: a new type is converted if that loses nothing, and el
     m.options.obstacle = "v reads it";
     CHECK(m.run().ends_with("Remove what is in the way, then RESUME SOURCE s. v reads it"));
     m.columns = {their(1, "id"), their(2, "total", "int8"), their(3, "note")};
+    CHECK(m.run().starts_with("column note of public.t now needs the type INTEGER"));
+    m.options.obstacle.clear();  // the mirror does not follow migrations, so TEXT is the user's choice
     CHECK(m.run().empty());
     m.options.retypes = true;
     CHECK(m.run() == "ADD COLUMN _weir_next_3 INTEGER BITS 32 FROM '$.column_3'");
