@@ -15,11 +15,12 @@ PARAMETERS = {name: wanted for names, wanted in {
     "pattern": ("'x'", "'o.'", "'%o%'"), "escape": ("'!'",), "unit field": ("'day'", "'hour'"),
     "zone": ("'Europe/Berlin'",), "modifier": ("'+1 day'",), "format": ("'%d'", "'hex'", "'YYYY'", "'990'"),
     "sketch": ("x'484c4c01e013686e'",), "default": ("NULL",), "scale": ("'pino'",),
-    "'1h'": ("'1h'", "'hour'")}.items() for name in names.split()}
+    "'1h'": ("'1h'", "'1d'")}.items() for name in names.split()}
 # The functions whose parameters take something else than their names say.
 SIGNATURES = {"encode": (TEXT, ("'hex'", "'base64'")), "json": (JSON,), "jsonb_extract_path_text": (JSON, ("'n'",)),
               "json_extract_path_text": (JSON, ("'n'",)),
-              "json_extract_string": (JSON, ("'$.n'",)), "timezone": (("'Europe/Berlin'",), TIME)}
+              "json_extract_string": (JSON, ("'$.n'",)), "timezone": (("'Europe/Berlin'",), TIME),
+              **dict.fromkeys(("date_trunc", "datetrunc"), (PARAMETERS["unit"], TIME, PARAMETERS["zone"]))}
 
 
 @dataclasses.dataclass(frozen=True)
