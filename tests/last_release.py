@@ -25,11 +25,20 @@ LISTS = tomllib.loads((HERE / "last-release.toml").read_text())
 EXCUSES = {name: line for line, names in LISTS["may_fail"].items() for name in names} | LISTS["reworded"]
 # Files of the release's tests that have a fault of their own. The present ones take their place.
 MENDED: tuple[str, ...] = ()
+WAIT_FOR_FIRST_COPY = """
+    def holds():
+        try:
+            return condition()
+        except AssertionError as error:
+            if " is copying " not in str(error):
+                raise
+    while not holds():"""
 # Fixes from the checklist, as (files, old, new). Without them, tests would end early and check nothing behind that.
 UPGRADE_STEPS = (
     ("tests/system/**/*.py", '"backup", "restore", ', '"backup", "restore", "--resume", '),
     ("web-ui/manual/backup.md", "\nweir backup restore ", "\nweir backup restore --resume "),
     ("web-ui/manual/runbooks.md", "\nweir backup restore ", "\nweir backup restore --resume "),
+    ("tests/system/support/harness.py", "\n    while not condition():", WAIT_FOR_FIRST_COPY),
     ("tests/system/support/tls.py", '"WEIR_HTTP_HOSTS"', '"WEIR_INSECURE": "true", "WEIR_HTTP_HOSTS"'),
     ("web-ui/manual/customers.md", "KEY, org INTEGER) PER CUSTOMER (org)",
      "KEY, org INTEGER) PER CUSTOMER (org) KEY UNIQUE ACROSS CUSTOMERS"),

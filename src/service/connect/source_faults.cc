@@ -7,6 +7,7 @@
 #include "connect/detail/renamed_columns.h"
 #include "definitions/archive_objects.h"
 
+#include <algorithm>
 #include <optional>
 #include <utility>
 
@@ -56,6 +57,9 @@ std::optional<Fault> fault_of_source(const SourceView& source, const record::Str
                 : concat(definition.noun(), ' ', source.name(), ", which fills ", filled.name, ',');
         Fault made{filled.name, health, since_ms, concat(subject, ' ', what...)};
         made.is_copying = table != nullptr && source.is_copying(*table);
+        // Totals over a part of the rows have never existed in the database, so they are not merely behind.
+        if (made.is_copying && filled.is_table() && !table->is_filled)
+            made.health = std::max(health, Health::incomplete);
         return made;
     };
     // A relation has been stale since the first of several troubles that follow each other.
@@ -86,7 +90,7 @@ std::optional<Fault> fault_of_source(const SourceView& source, const record::Str
     if (table != nullptr && source.is_copying(*table)) {
         const std::int64_t since_ms = earliest(0) != 0 ? earliest(0) : source.defined_ms;
         return table->error.empty() ? fault(Health::behind, since_ms, "is copying ", table->current_target(),
-                                            ". It will catch up by itself")
+                                            ". Wait for the copy, whose progress is in sys.source_tables")
                                     : fault(Health::behind, since_ms, "is retrying: ", table->error);
     }
     if (source.is_restored) return fault(Health::behind, earliest(0), "has not caught up since the data was restored");
@@ -150,7 +154,7 @@ void add_refused_values(const Definition& source, const SourceTable& table, cons
     }
 }
 
-// Totals over such rows have never existed in the database, so they are not merely behind.
+// As during a first copy, the totals have never existed in the database.
 void add_mixed_values(const Definition& source, const SourceTable& table, const record::Stream& mirror,
                       std::vector<Fault>& faults) {
     for (const auto& [number, ms] : table.mixed_ms) {

@@ -49,6 +49,7 @@ struct ScheduledView {
     apply::RefreshState state;
     std::set<ObjectId> inputs, input_views, upstream;
     bool reads_a_build = false;
+    bool has_repaired_inputs = false;   // queries fail for a fault that its last run has read, and that has ended
     std::string circumstances;          // what its result and health depend on, apart from its inputs' rows
     std::shared_ptr<InputWatch> watch;  // null: its rows may be outdated
     std::int64_t next_ms = 0;           // no run begins earlier, unless it is asked for
@@ -65,6 +66,10 @@ struct RunningRefresh {
     bool is_applied = false, is_volatile = false, has_failed = false;
     std::int64_t rest_ms = 0;
 };
+
+bool fails_queries(const catalog::Fault& fault) {
+    return fault.health > catalog::Health::behind && fault.fails == catalog::Fails::all;
+}
 
 obs::Counter refresh_counter(obs::Metrics& metrics, const char* result) {
     return metrics.counter("weir_view_refreshes_total", "Runs of views with REFRESH EVERY, by outcome.",
@@ -173,6 +178,9 @@ class Refresher::Schedule {
         std::string circumstances = concat(plain_views);
         view.inputs = view.input_views = {};
         view.reads_a_build = false;
+        catalog::Fault inherited;
+        catalog::unpack_health(view.state.inherited.health, inherited);
+        view.has_repaired_inputs = view.state.failure.empty() && fails_queries(inherited);
         for (const sql::Printed& note : sql::notes_in(view.stored, sql::printed_input)) {
             const record::StreamPtr input = present_->source(note.written);
             if (input == nullptr) continue;
@@ -180,6 +188,7 @@ class Refresher::Schedule {
             if (input->is_table()) view.input_views.insert(input->id);
             append_all(circumstances, ' ', input->id.packed(), ' ', input->version,
                        enum_name(health->worst_of(input->name).health));
+            if (std::ranges::any_of(health->faults_of(input->name), fails_queries)) view.has_repaired_inputs = false;
             const apply::ViewPtr flow = present_->flow(input->name);
             view.reads_a_build = view.reads_a_build || (flow != nullptr && flow->state.is_building());
         }
@@ -216,8 +225,9 @@ class Refresher::Schedule {
         if (view.watch && view.watch->has_changed) view.watch = nullptr;
         if (now_ms_ < std::max(view.started_ms, view.state.ran_at_ms))  // the clock was set back
             view.next_ms = std::min(view.next_ms, now_ms_ + every_ms);
+        const bool is_time = now_ms_ >= view.next_ms || view.has_repaired_inputs;
         // A restored copy on hold keeps its rows, unless a statement asks for a run.
-        if (view.state.is_asked() || (!view.watch && now_ms_ >= view.next_ms && !apply::is_held(*present_->objects)))
+        if (view.state.is_asked() || (!view.watch && is_time && !apply::is_held(*present_->objects)))
             view.due_ms = std::min(view.due_ms, now_ms_);
         if (view.state.behind_since_ms != 0 || now_ms_ - grace_ms <= std::max(view.due_ms, view.told_late_ms)) return;
         view.told_late_ms = now_ms_;

@@ -1,8 +1,10 @@
 """Sources of several PostgreSQL tables: one slot, copies in pieces, VERIFY, migrations and odd values."""
+import json
+
 import pytest
 
 from support.databases import LogicalPostgres
-from support.harness import Server
+from support.harness import Server, wait_for
 from support.keys import Client, keys_variable
 from support.mirrors import (LARGE, Case, agrees, begin, columns_of, open_transaction, side_by_side, table_is, table_of,
                              verified)
@@ -336,3 +338,32 @@ def test_mirror_sources_in_another_shard_on_the_postgres_port_and_under_a_limite
             postgres.rows("CREATE TABLE b (id int PRIMARY KEY); INSERT INTO b VALUES (2)")
             becomes(lambda: home.sql("SELECT a.id, b.id FROM a, b"), [[1, 2]], "the mirrors")
             assert home.sql("SELECT name, shard FROM sys.streams ORDER BY 1") == [["a", 1], ["b", 1]]
+
+
+def test_mirror_sources_refuse_queries_until_the_first_copy_has_ended():
+    with LogicalPostgres() as postgres, Server(env=settings(None, pg=postgres.url)) as server:
+        def refusal(statement):
+            status, _, body = server.sql_answer(statement)
+            assert status == 409, body
+            return json.loads(body)["detail"]
+
+        t = Case(postgres, server, "paid")
+        t.there("CREATE TABLE @ (id int PRIMARY KEY); INSERT INTO @ SELECT generate_series(1, 9)")
+        with open_transaction(t, "INSERT INTO @ VALUES (10)"):  # the copy waits for it
+            t.here("CREATE SOURCE @ FROM pg('@') INTO @")
+            t.here("CREATE MATERIALIZED VIEW total AS SELECT count(*) AS n FROM @")
+            t.here("CREATE MATERIALIZED VIEW hourly AS SELECT count(*) AS n FROM @ REFRESH EVERY 1h")
+            becomes(lambda: t.here("SELECT n FROM hourly"), [[0]], "the first refresh")
+            for name in "paid", "total", "hourly":
+                assert "is copying public.paid. Wait for the copy" in refusal(f"SELECT count(*) FROM {name}")
+            assert t.here("SELECT count(*) FROM @") == [[0]]
+            assert t.here("SELECT name, kind FROM sys.conditions") == [["sys.not_current", "incomplete"]]
+            t.here("PAUSE SOURCE @")
+            assert "is paused" in refusal("SELECT count(*) FROM paid")
+            t.here("RESUME SOURCE @")
+        for query in "SELECT count(*) FROM paid", "SELECT n FROM total", "SELECT n FROM hourly":
+            wait_for(lambda query=query: server.sql_answer(query)[0] == 200, query)
+            assert server.sql(query) == [[10]]
+        t.here("PAUSE SOURCE @")
+        t.here("RESUME SOURCE @ FROM BEGINNING")  # a later copy keeps the rows
+        assert server.sql("SELECT count(*) FROM paid") == [[10]]

@@ -41,6 +41,10 @@ class Skip(unittest.SkipTest):
     pass
 
 
+class StillCopying(AssertionError):
+    """A query was refused because a mirror lacks rows of its first copy. A wait goes on after that."""
+
+
 def noise(length, seed=0):
     """Text that the server cannot compress to half, so its batches keep their size and their bytes on the disk."""
     return base64.b64encode(random.Random(seed).randbytes(length))[:length].decode()
@@ -154,6 +158,8 @@ class Server:
 
     def sql(self, statement, **members):
         status, _, answer = self.sql_answer(statement, **members)
+        if status == 409 and json.loads(answer).get("code") == "not_current" and b" is copying " in answer:
+            raise StillCopying(f"{statement}: {answer}")
         assert status == 200, f"{statement}: {status} {answer}"
         return json.loads(answer)["rows"]
 
@@ -237,6 +243,13 @@ def counters(server, stream="access"):
     return dict(zip(("received", "stored", "duplicate", "dead_lettered", "refused"), row))
 
 
+def holds(condition):
+    try:
+        return condition()
+    except StillCopying:
+        return False
+
+
 def becomes_true(condition, seconds, backs_off=True):
     """Polls for up to so many seconds, because what another process does sends no signal.
 
@@ -244,7 +257,7 @@ def becomes_true(condition, seconds, backs_off=True):
     server busy needs backs_off=False.
     """
     begin = time.monotonic()
-    while not condition():
+    while not holds(condition):
         passed = time.monotonic() - begin
         if passed > seconds:
             return False

@@ -110,7 +110,7 @@ std::vector<catalog::Fault> incomplete_relations(const catalog::HealthReport& re
     const auto add = [&](const std::string& name) {
         catalog::Fault fault = report.worst_of(name);
         if (fault.health == catalog::Health::incomplete && fault.origin.empty() && !fault.is_expected &&
-            fault.fails < catalog::Fails::none)
+            !fault.is_copying && fault.fails < catalog::Fails::none)
             faults.push_back(std::move(fault));
     };
     for (const auto& [name, stream] : report.definitions()->streams)

@@ -278,7 +278,8 @@ Status Mirror::end_copy() {
         TRY(switch_staged_columns(table_));
         TRY(rows_.bind());
     }
-    if (!table_.state.mixed_ms.empty()) {  // queries must see the last rows before they are let in again
+    // Queries must see the last rows before they are let in.
+    if (!table_.state.is_filled || !table_.state.mixed_ms.empty()) {
         TRY(parts_.store.flush());
         TRY(parts_.store.settle());
     }
