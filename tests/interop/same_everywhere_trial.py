@@ -21,7 +21,8 @@ from support.targets import range_files
 
 PATIENCE = 90  # seconds
 ZONE = "America/New_York"  # Every session on the PostgreSQL port has this zone.
-NO_EXCUSE = "as duplicates|_dead_letters|WHERE leaves changes out"  # These warnings explain no difference.
+# These warnings explain no difference.
+NO_EXCUSE = "as duplicates|_dead_letters|WHERE leaves changes out|whose partner has not been found"
 FOR_KAFKA = "does not round to the scale"  # This one counts only where the sender cannot be warned.
 
 
@@ -349,7 +350,7 @@ class Trial:
         with urllib.request.urlopen(f"http://127.0.0.1:{self.node.port}/v1/{path}", timeout=PATIENCE) as lines:
             stored = itertools.takewhile(lambda line: line != b"event: live\n", lines)
             messages = [loads(line[5:]) for line in stored if line.startswith(b"data:")]
-        return [message.get("value") or message["row"] for message in messages]
+        return [message.get("value") or message["row"] for message in messages if "health" not in message]
 
     def consume(self):
         consumer = confluent_kafka.Consumer({**self.node.kafka, "group.id": "check", "enable.partition.eof": True,
