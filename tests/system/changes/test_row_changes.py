@@ -185,6 +185,7 @@ def test_row_changes_delete_warns_of_a_paused_mirror_and_refuses_one_that_is_cop
             join = "CREATE STREAM {} AS SELECT v.id FROM visits v JOIN late l ON l.id = v.id"
             server.sql("INSERT INTO visits VALUES (1)")
             assert "still being copied" in str(warnings(server, join.format("known")))
+        late.is_in("running")  # until then, the copy is the older fault
         assert server.sql("SELECT name FROM sys.health WHERE message LIKE '%PARTIAL JOINS'") == [["known"]]
         server.sql("PAUSE SOURCE orders")
         assert server.sql_answer(delete.format("orders"), require_current=True)[0] == 409

@@ -173,7 +173,9 @@ def test_mqtt_says_what_the_broker_may_have_lost():
         says(server, "warning", "the broker has dropped messages")
         says(server, "warning", "PAUSE SOURCE and RESUME SOURCE may bring them")
         shows(server, COUNT, [[11, 11]])
-        shows(server, "SELECT count(*) FROM sys.source_errors WHERE error LIKE '%dropped 40 messages%'", [[1]])
+        # The broker tells its count once a second, so the 40 can come in parts.
+        shows(server, "SELECT sum(regexp_extract(error, 'dropped ([0-9]+) message', 1)::INTEGER) "
+                      "FROM sys.source_errors WHERE error LIKE '%has dropped%'", [[40]])
         assert server.sql("SELECT errors FROM sys.sources") == [[0]]
 
         broker.stop()
