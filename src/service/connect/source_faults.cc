@@ -178,6 +178,14 @@ const record::Stream* filled_relation(const catalog::CatalogSnapshot& present, c
     return found != nullptr && found->value->id.packed() == id ? found->value.get() : nullptr;
 }
 
+// Queries can find a new mirror before the source has stored its id.
+const record::Stream* mirror_of(const catalog::CatalogSnapshot& present, const SourceTable& table) {
+    const bool is_being_created = table.is_created && table.relation_id == 0 && table.state == MirrorState::copying;
+    if (!is_being_created) return filled_relation(present, table.relation, table.relation_id);
+    const auto* const found = present.streams.find(table.relation);
+    return found != nullptr ? found->value.get() : nullptr;
+}
+
 template <class State>
 std::int64_t fault_time(const State& next, const State& before, bool is_first, std::int64_t now_ms) {
     constexpr auto running = decltype(State::state)::running;
@@ -275,7 +283,7 @@ struct SourceFaults::Connector {
         else if (!source.has_tables())
             add(filled_relation(present, source.said.relation, source.relation_id), nullptr);
         for (const DecodedObject<SourceTable>& table : tables)
-            add(filled_relation(present, table.value->relation, table.value->relation_id), table.value.get());
+            add(mirror_of(present, *table.value), table.value.get());
         for (const DecodedObject<MirroredTopic>& topic : topics) {
             const auto* const filled = filled_relation(present, topic.value->name, topic.value->stream_id);
             if (filled == nullptr) continue;

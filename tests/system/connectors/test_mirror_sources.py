@@ -367,3 +367,17 @@ def test_mirror_sources_refuse_queries_until_the_first_copy_has_ended():
         t.here("PAUSE SOURCE @")
         t.here("RESUME SOURCE @ FROM BEGINNING")  # a later copy keeps the rows
         assert server.sql("SELECT count(*) FROM paid") == [[10]]
+
+
+def test_mirror_sources_never_show_a_later_table_without_its_rows():
+    with LogicalPostgres() as postgres, Server(env=settings(None, pg=postgres.url)) as server:
+        def is_answered():
+            status, _, body = server.sql_answer("SELECT count(*) FROM shop_later")
+            assert status in (404, 409) or json.loads(body)["rows"] == [[100]], body
+            return status == 200
+
+        t = Case(postgres, server, "shop")
+        begin(t, "CREATE TABLE first (id int PRIMARY KEY)")
+        t.there("BEGIN; CREATE TABLE @.later (id int PRIMARY KEY);"
+                "INSERT INTO @.later SELECT generate_series(1, 100); COMMIT")
+        wait_for(is_answered, "the mirror is read", backs_off=False)
