@@ -11,6 +11,7 @@
 #include "os/thread.h"
 #include "planner/refresh.h"
 #include "sql/refresh.h"
+#include "statement/reading/query_health.h"
 #include "statement/refreshing/refresh_run.h"
 
 #include <algorithm>
@@ -68,7 +69,7 @@ struct RunningRefresh {
 };
 
 bool fails_queries(const catalog::Fault& fault) {
-    return fault.health > catalog::Health::behind && fault.fails == catalog::Fails::all;
+    return fails_statement(fault, catalog::Health::behind, /*is_change=*/false);
 }
 
 obs::Counter refresh_counter(obs::Metrics& metrics, const char* result) {

@@ -116,7 +116,7 @@ Status check_fault(const Run& run, const Fault& fault, Health worst, Warnings& w
     if (deletion != nullptr && same_text(catalog::relation_of_table(deletion->name), fault.relation)) return {};
     if (fault.has_no_rows || (worst == Health::current && fault.health > worst))
         return not_current(message_for(run, fault));
-    if (fault.health > worst && (fault.fails == catalog::Fails::all || run.request.is_change))
+    if (fails_statement(fault, worst, run.request.is_change))
         return not_current(message_for(run, fault) +
                            ". To read the rows as they are, end the statement with ALLOW STALE, or set allow_stale");
     const bool lacks_rows =
@@ -171,6 +171,10 @@ std::vector<Fault> told_faults(const Context& context, const query::QueryRequest
                !lacks_own_events(context, query, *present, fault.relation);
     });
     return faults;
+}
+
+bool fails_statement(const Fault& fault, Health worst, bool is_change) {
+    return fault.health > worst && (fault.fails == catalog::Fails::all || is_change);
 }
 
 std::optional<Request> with_rules_of_health(const Request& request, const sql::Statement& statement) {

@@ -18,6 +18,9 @@ std::vector<catalog::Fault> faults_of_query(const Context& context, const query:
 // The same without what a flow has left out of other customers' events, which would tell of them. It may run queries.
 std::vector<catalog::Fault> told_faults(const Context& context, const query::QueryRequest& query);
 
+// Whether a statement that accepts the health `worst` fails for this fault, instead of getting a warning.
+bool fails_statement(const catalog::Fault& fault, catalog::Health worst, bool is_change);
+
 // Every query of a statement is checked, by the rules in its request. This returns the request of a statement whose
 // rules are not those of a SELECT.
 std::optional<Request> with_rules_of_health(const Request& request, const sql::Statement& statement);
