@@ -58,7 +58,8 @@ std::optional<Fault> fault_of_source(const SourceView& source, const record::Str
         Fault made{filled.name, health, since_ms, concat(subject, ' ', what...)};
         made.is_copying = table != nullptr && source.is_copying(*table);
         // Totals over a part of the rows have never existed in the database, so they are not merely behind.
-        if (made.is_copying && filled.is_table() && !table->is_filled)
+        // If a migration has emptied the mirror, add_mixed_values() says so, and names that cause.
+        if (made.is_copying && filled.is_table() && !table->is_filled && !table->mixed_ms.contains(0))
             made.health = std::max(health, Health::incomplete);
         return made;
     };

@@ -4,9 +4,11 @@
 
 #include <catch2/catch_test_macros.hpp>
 
+#include <algorithm>
 #include <memory>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace weir::connect {
 namespace {
@@ -17,6 +19,7 @@ struct OneMirror {
         auto stream = std::make_shared<record::Stream>();
         stream->id = {ShardId(0), LogIndex(7)};
         stream->name = "t";
+        stream->primary_key = {0};
         present.streams.put("t", stream);
         source.said.is_source = true;
         source.said.name = source.id = source.slot = "s";
@@ -25,6 +28,7 @@ struct OneMirror {
         source.epoch = progress.epoch = table.epoch = "e";
         progress.slot.lsn = 1;
         table.state = MirrorState::running;
+        table.is_filled = true;
     }
     // Stores what has changed at this time, as the runner does, and returns the mirror's health and its time.
     std::string at(std::int64_t now_ms) {
@@ -42,7 +46,8 @@ struct OneMirror {
         save(progress_part, encode_progress(progress));
         save(table_part(0), encode_source_table(table));
         present.objects = std::make_shared<const apply::ObjectMap>(objects);
-        const auto faults = finder.find(present, 100, log).faults;
+        faults = finder.find(present, 100, log).faults;
+        std::ranges::stable_sort(faults, catalog::is_worse);
         return faults.empty() ? "current" : concat(enum_name(faults.at(0).health), ' ', faults.at(0).since_ms);
     }
 
@@ -52,6 +57,7 @@ struct OneMirror {
     apply::ObjectMap objects;
     catalog::CatalogSnapshot present;
     SourceFaults finder;
+    std::vector<catalog::Fault> faults;  // the worst first
     std::uint32_t log = 0;
 };
 
@@ -86,6 +92,31 @@ TEST_CASE("source faults: the time is that of the first trouble, until the sourc
     CHECK(m.at(8000) == "current");
     m.source.is_paused = true;
     CHECK(m.at(9000) == "behind 9000");
+}
+
+TEST_CASE("source faults: a mirror is incomplete during its first copy, and only behind during a later one") {
+    OneMirror m;
+    m.table.state = MirrorState::copying;
+    m.table.is_filled = false;
+    CHECK(m.at(1000) == "incomplete 1000");
+    m.source.is_paused = true;
+    CHECK(m.at(2000) == "incomplete 1000");
+    m.source.is_paused = false;
+    m.table.is_filled = true;
+    m.table.state = MirrorState::running;
+    CHECK(m.at(3000) == "current");
+    m.table.state = MirrorState::copying;
+    CHECK(m.at(4000) == "behind 4000");
+}
+
+TEST_CASE("source faults: a migration that has emptied a mirror is the cause, also if the copy began earlier") {
+    OneMirror m;
+    m.table.state = MirrorState::copying;
+    CHECK(m.at(1000) == "behind 1000");
+    m.table.is_filled = false;
+    m.table.mixed_ms[0] = 2000;
+    CHECK(m.at(2000) == "incomplete 2000");
+    CHECK(m.faults.at(0).why.starts_with("a migration"));
 }
 
 TEST_CASE("source faults: lag counts above the limit, and another relation of the mirror's name has no fault") {
