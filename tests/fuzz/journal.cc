@@ -43,7 +43,7 @@ std::string text_of(const log::JournalRecord& record) {
     for (const log::JournalBatch& batch : record.batches)
         text += " " + std::to_string(batch.partition) + "/" + std::to_string(batch.count) + "/" +
                 std::to_string(batch.base_offset);
-    return text;
+    return text + " " + record.origins;
 }
 
 // The records up to the first that does not hold. `whole`: to the end.
@@ -68,13 +68,18 @@ std::vector<log::JournalRecord> plain(std::string_view bytes, bool& whole) {
         const std::uint8_t kind = reader.u8();
         record.kind = static_cast<log::JournalKind>(kind);
         const std::uint32_t count = reader.u32();
-        if (!reader.ok() || reader.left() != std::size_t{count} * 16 || kind > 2) return records;
+        if (!reader.ok() || reader.left() < std::size_t{count} * 16 || kind > 2) return records;
         for (std::uint32_t i = 0; i < count; ++i) {
             log::JournalBatch batch;
             batch.partition = reader.i32();
             batch.count = reader.u32();
             batch.base_offset = reader.i64();
             record.batches.push_back(batch);
+        }
+        if (reader.left() > 0) {
+            const std::size_t origin_bytes = reader.u32();
+            if (!reader.ok() || origin_bytes == 0 || origin_bytes != reader.left()) return records;
+            record.origins = body.substr(body.size() - origin_bytes);
         }
         records.push_back(std::move(record));
         at += prefix_bytes + length;
