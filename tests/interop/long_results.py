@@ -7,6 +7,7 @@
 Below about 200,000 rows, a Parquet result has not begun when its query fails.
 """
 import argparse
+import functools
 import http.client
 import os
 import pathlib
@@ -24,6 +25,7 @@ import pandas
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "system"))
 from support import harness  # noqa: E402
 from support.keys import Client, keys_variable  # noqa: E402
+from support.scripts import run_all  # noqa: E402
 
 READER = {"Authorization": "Bearer analyst"}
 READERS: dict[str, Callable[..., Any]] = {"csv": pandas.read_csv, "parquet": pandas.read_parquet}
@@ -82,7 +84,7 @@ def check_failure(server: harness.Server, form: str, count: int) -> None:
         print(f"{form}: {curl.stderr.decode().strip()}")
 
 
-def main() -> None:
+def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("weir")
     parser.add_argument("--rows", type=int, default=5_000_000)
@@ -90,10 +92,9 @@ def main() -> None:
     harness.WEIR = os.path.abspath(options.weir)
     with harness.Server(env=keys_variable()) as server:
         load(server, options.rows)
-        for form in READERS:
-            check_whole(server, form, options.rows)
-            check_failure(server, form, options.rows)
+        return run_all([(f"{check.__name__} {form}", functools.partial(check, server, form, options.rows))
+                        for form in READERS for check in (check_whole, check_failure)], [])
 
 
 if __name__ == "__main__":
-    main()
+    sys.exit(main())

@@ -53,6 +53,8 @@ class ClickHouse(Http, Target):
                                      for _ in range(2))
         for statement in "CREATE DATABASE shop", *block_with("clickhouse.md", "CREATE USER weir").splitlines():
             self.engine.query(statement)
+        # A server puts a request without a database into `default`. Here that takes a USE, which needs a grant.
+        self.engine.query("GRANT SHOW DATABASES ON default.* TO weir")
         self.limited.query("EXECUTE AS weir")
         self.url = self.url_at(self.address)
 
