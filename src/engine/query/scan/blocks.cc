@@ -435,7 +435,7 @@ Status BlockReader::read_log(Block& block, std::span<const std::size_t> inputs) 
 }
 
 BlockQueue::BlockQueue(std::shared_ptr<const BlockReader> reader, Options options, std::function<Status()> go_on,
-                       std::function<Status(Block&)> work)
+                       std::function<Status(Block&, BlockQueue&)> work)
     : reader_(std::move(reader)),
       threads_(reader_->needed().empty() ? nullptr : options.threads),
       bytes_max_(options.bytes_max),
@@ -479,12 +479,12 @@ void BlockQueue::split(const Block& block) {
     rows_max_ = std::max<std::size_t>(block.stretch.rows() / 4, 1);
 }
 
-void BlockQueue::work_ahead(Ahead& ahead, std::size_t thread, std::function<Status()> go_on) const {
+void BlockQueue::work_ahead(Ahead& ahead, std::size_t thread, std::function<Status()> go_on) {
     Block& block = ahead.block;
     block.thread = thread;
     block.go_on = std::move(go_on);
     ahead.status = reader_->open(block);
-    if (ahead.status) ahead.status = work_(block);
+    if (ahead.status) ahead.status = work_(block, *this);
     ahead.done.set_value();
 }
 

@@ -174,9 +174,10 @@ class BlockQueue {
         bool is_reversed = false;
         Feed feed = {};  // if the reader has no stretches of its own
     };
-    // `work` runs on any thread, for each block that was opened ahead.
+    // `work` runs on any thread, for each block that was opened ahead. It gets the queue, because it may still be
+    // running while the queue's owner destroys it.
     BlockQueue(std::shared_ptr<const BlockReader> reader, Options options, std::function<Status()> go_on,
-               std::function<Status(Block&)> work);
+               std::function<Status(Block&, BlockQueue&)> work);
     ~BlockQueue() { cancel(); }
 
     // Moves the next block to `block`, opened. False: there is none. Errors: as BlockReader::load() and `work`.
@@ -196,7 +197,7 @@ class BlockQueue {
     Stretch cut();
     Result<bool> has_stretch();
     Status post_blocks();
-    void work_ahead(Ahead& ahead, std::size_t thread, std::function<Status()> go_on) const;
+    void work_ahead(Ahead& ahead, std::size_t thread, std::function<Status()> go_on);
     Status wait_for_first();
     void cancel();
     Status seek_append_times(const Stretch& stretch);
@@ -207,7 +208,7 @@ class BlockQueue {
     os::TaskPool* threads_;
     const std::size_t bytes_max_;
     const std::function<Status()> go_on_;
-    const std::function<Status(Block&)> work_;
+    const std::function<Status(Block&, BlockQueue&)> work_;
     Feed feed_;  // empty at its end
     std::int64_t fed_rows_ = 0;
     std::deque<Stretch> stretches_;

@@ -707,7 +707,8 @@ FilteredBlocks::FilteredBlocks(std::shared_ptr<const TermEvaluator> evaluator, s
         BlockQueue::Options{options_.reads_ahead ? context.threads : nullptr, context.block_bytes_max,
                             options_.is_streamed, options_.is_reversed,
                             feed_of(evaluator_, filters_, terms_, options_.is_streamed)},
-        [reader = context.reader] { return reader->may_go_on(); }, [this](Block& block) { return work_ahead(block); });
+        [reader = context.reader] { return reader->may_go_on(); },
+        [this](Block& block, BlockQueue& queue) { return work_ahead(block, queue); });
 }
 
 Result<bool> FilteredBlocks::next(const Bound* also) {
@@ -798,9 +799,9 @@ Status FilteredBlocks::complete(Block& block, BlockQueue& queue) {
     return {};
 }
 
-Status FilteredBlocks::work_ahead(Block& block) {
+Status FilteredBlocks::work_ahead(Block& block, BlockQueue& queue) {
     reader_->ask_word_index(block);
-    Status done = complete(block, *blocks_);
+    Status done = complete(block, queue);
     // The main thread will evaluate the rest, but need not also decode it.
     if (!done && done.error().code == Errc::cancelled && block.rows.size() > block.stretch.rows() / 8 && block.go_on())
         TRY(reader_->load(block, reader_->needed()));

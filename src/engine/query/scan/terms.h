@@ -186,7 +186,7 @@ class FilteredBlocks {
     Result<bool> read_branches(const Bound* also);
     Status complete(Block& block, BlockQueue& queue);
     Status complete_above(Block& below, BlockQueue& queue);
-    Status work_ahead(Block& block);
+    Status work_ahead(Block& block, BlockQueue& queue);
 
     const std::shared_ptr<const TermEvaluator> evaluator_;
     const std::vector<Filter> filters_;
